@@ -240,9 +240,10 @@ static bool crc_32(vectors v, idx_t at, vectors out)
 /* For parser/translate/raising.c */
 static bool invalid(vectors v, idx_t at, vectors out)
 {
-	enum { SHOWN_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
+	enum { VALUE_MAX = 128, MESSAGE_MAX = 250, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
 	const struct str value = duck_text_at(v, at);
-	size_t len = value.len < SHOWN_MAX ? value.len : SHOWN_MAX;
+	const size_t most = duck_text_at(&v[1], at).len ? VALUE_MAX : MESSAGE_MAX;
+	size_t len = value.len < most ? value.len : most;
 	while (len && len < value.len && (value.p[len] & UTF8_MASK) == UTF8_CONTINUATION)
 		len--;
 	(void)out;

@@ -28,12 +28,15 @@ enum {
 		4096, /* the text is a translation (ast/trino_mark.h); earlier releases ignore the bit */
 	/* With SQL_MODE_TRINO, in a materialized view: sums of REAL keep their digits, so that a rewritten query can add them. */
 	SQL_MODE_DOUBLE_SUMS = 8192,
+	/* Any conversion that fails is an error (planner/bind/strict.h). Writes set it; it has no name and is not stored. */
+	SQL_MODE_STRICT = 16384,
 };
 
 /* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */
 static inline unsigned sql_mode_stored(unsigned modes)
 {
-	return (modes & ~(unsigned)SQL_MODE_DATES_NEED_INTERVALS) ^ SQL_MODE_DOUBLE_EXPONENTS;
+	return (modes & ~(unsigned)(SQL_MODE_DATES_NEED_INTERVALS | SQL_MODE_STRICT)) ^
+	       SQL_MODE_DOUBLE_EXPONENTS;
 }
 
 /* value: names with commas between them, or MySQL's number. *ret: SQL_MODE_… bits; SQL_ERR(1231) names what is not known. */

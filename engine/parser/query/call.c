@@ -156,6 +156,11 @@ static json_t *coalesce(struct qp *p)
 	return qp_operator("OPERATOR_COALESCE", qp_expressions(p));
 }
 
+static json_t *try(struct qp *p)
+{
+	return qp_operator("OPERATOR_TRY", json_pack("[o]", qp_expression(p)));
+}
+
 static json_t *grouping(struct qp *p)
 {
 	return qp_operator("GROUPING_FUNCTION", qp_at(p, ")") ? json_array() : qp_expressions(p));
@@ -282,6 +287,7 @@ json_t *qp_call(struct qp *p)
 		{ "POSITION (", position }, { "SUBSTRING (", substring },
 		{ "TRIM (", trim },         { "COALESCE (", coalesce },
 		{ "GROUPING (", grouping }, { "GROUPING_ID (", grouping },
+		{ "TRY (", try },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(special); i++) {
 		if (!qp_accept(p, special[i].words))

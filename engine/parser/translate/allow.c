@@ -99,6 +99,7 @@ static const char *const expression_types[] = {
 	"OPERATOR_IS_NULL",
 	"OPERATOR_IS_NOT_NULL",
 	"OPERATOR_COALESCE",
+	"OPERATOR_TRY",
 	"GROUPING_FUNCTION",
 	"ARRAY_EXTRACT",
 	"ARRAY_CONSTRUCTOR",
@@ -456,6 +457,9 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		*ret_new = ast_new_call1("roost_clock", json_incref(json_object_get(e, "child")));
 	if (json) /* JSON is text of one form */
 		*ret_new = ast_new_call1("roost_json", json_incref(json_object_get(e, "child")));
+	if ((clock || json) && a->cx->modes & SQL_MODE_STRICT &&
+	    data_get_bool(e, "try_cast", false))
+		json_object_set_new(*ret_new, "try_cast", json_true());
 	if (rc == 0 && checked) {
 		sql_raising_finish(checked, *ret_new ? *ret_new : e);
 		json_decref(*ret_new);

@@ -32,7 +32,7 @@ static const struct trino_row rows[] = {
 	{ "TRY_CAST to an array", 2,
 	  "trino_if($1, 'array', if(duck_list_count($2) = duck_list_count($1), $2, NULL), $2)" },
 	{ "CAST to JSON", 1, "trino_if($1, 'json', $1, " TRINO_TO_JSON("$1") ")" },
-	{ "try", 1, "($1)" }, /* what would fail gives NULL anyway */
+	{ "try", 1, "TRY($1)" },
 	{ "if", 2, "if($1, $2, NULL)" },
 	{ "fail", 1, "duck_error" },
 	{ "current_user", 0, "split_part(current_user(), '''', 2)" },

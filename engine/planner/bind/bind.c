@@ -16,6 +16,8 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/planner/bind/disjunction.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 #include "engine/parser/ast/depth.h"
@@ -521,30 +523,6 @@ static int order_nulls(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-static int stop_at_second_relation(void *arg, json_t *node, struct err *err)
-{
-	const char **seen = arg, *relation, *column;
-	(void)err;
-	if (!ast_column(node, &relation, &column))
-		return 0;
-	*seen = *seen ? *seen : relation;
-	return strcmp(*seen, relation) == 0 ? 0 : -1;
-}
-
-/* DuckDB's optimizer needs quadratic time for a long OR. COALESCE hides one that cannot contain a join condition. */
-static int shield_disjunction(void *arg, json_t *node, struct err *err)
-{
-	enum { OPERANDS_MAX = 128 };
-	const char *relation = NULL;
-	(void)arg;
-	if (json_array_size(json_object_get(node, "children")) <= OPERANDS_MAX ||
-	    strcmp(ast_type(node), "CONJUNCTION_OR") != 0 ||
-	    ast_walk(node, stop_at_second_relation, &relation, err) < 0)
-		return 0;
-	plan_become(node, ast_new_coalesce(ast_alias(json_copy(node), ""), ast_new_null()));
-	return AST_SKIP;
-}
-
 /* A write that replaces rows finds them through its own blocks, and a barrier must stay where it is. */
 static struct normalize_options options_of(const struct plan_query *q,
                                            const struct bind_catalog *catalog)
@@ -567,6 +545,8 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		          .query = q,
 		          .err = err };
 	struct bind_names names = { 0 };
+	_cleanup_json_ json_t *targets = json_incref(json_object_get(node, BIND_TARGETS));
+	(void)json_object_del(node, BIND_TARGETS);
 	q->node = node;
 	q->disabled_rules = catalog->disabled_rules;
 	if (catalog->overflow &
@@ -584,7 +564,7 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		return rc;
 	ast_canonical(node);
 	(void)ast_walk(node, order_nulls, NULL, NULL);
-	rc = bind_types(q, catalog, err);
+	rc = bind_checked_types(&b, targets);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; !catalog->sketches && i < q->n_names; i++)
@@ -594,7 +574,7 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 	if (catalog->normalizes && !(q->disabled_rules & PLAN_RULE_DERIVE))
 		normalize_day_lists(q);
 	plan_query_collect(q);
-	(void)ast_walk(q->node, shield_disjunction, NULL, NULL);
+	bind_shield_disjunctions(q->node);
 	*ret = TAKE_PTR(q);
 	return 0;
 }

@@ -30,6 +30,8 @@ enum {
 #define BIND_QUALIFIER "qualifier"
 /* Key of an entry of WITH RECURSIVE, until it is typed: for each column, whether its first part is an explicit CAST. */
 #define BIND_CASTS "casts"
+/* Key of the root of a write's query: the name of the column that each item is stored in, or null. Errors of strict.h use them. */
+#define BIND_TARGETS "target_names"
 #define BIND_PROBED "__probed"
 /* Key of a masking policy whose column the query must not read. */
 #define BIND_UNREADABLE "unreadable"
@@ -46,6 +48,8 @@ enum {
 	/* For recursive columns that keep the type of their first part: */
 	BIND_WIDENS_CASTS = 8,   /* numbers get more integer digits, which changes no value */
 	BIND_IGNORES_CASTS = 16, /* the common type, as in a UNION */
+	/* After any error of a query that has checked conversions: only the rows that it admits can fail them. */
+	BIND_GUARDS_CHECKS = 32,
 };
 
 struct bind_catalog { /* where tables come from */
@@ -100,9 +104,12 @@ struct bind_catalog { /* where tables come from */
 	bool normalizes; /* Views are merged into their readers, and unread columns are dropped. */
 	bool streams;    /* The query cannot run again once it has sent rows. */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */
-	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
-	bool athena;   /* True if the session has SQL_MODE_ATHENA. */
-	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */
+	bool raises;       /* SQL_MODE_ERROR_IF_OVERFLOW */
+	bool strict;       /* SQL_MODE_STRICT: a conversion that fails is an error (strict.h) */
+	bool shows_values; /* that error may quote the value, if the user may read its table */
+	bool *has_checks;  /* if not NULL, gets whether the query can raise that error */
+	bool athena;       /* True if the session has SQL_MODE_ATHENA. */
+	bool sketches;     /* results keep the binary form of BITMAP, HLL and PERCENTILE */
 };
 /* The catalog of engine/catalog; who asks for views sets view. */
 struct bind_catalog bind_meta(struct meta *m);

@@ -13,6 +13,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/scope.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 #include "lib/data/member.h"
@@ -148,6 +149,14 @@ int bind_policy_names(const struct bind_catalog *catalog, const char *db, const 
 	return rc;
 }
 
+/* A policy reads hidden values, which must not fail a write. */
+static json_t *lenient(const struct protected_scan *p, json_t *e)
+{
+	if (p->b->catalog->strict)
+		json_object_set_new(e, BIND_LENIENT, json_true());
+	return e;
+}
+
 static int add_policy(struct protected_scan *p, json_t *policy)
 {
 	const char *masked = data_get_str(policy, "column");
@@ -165,11 +174,14 @@ static int add_policy(struct protected_scan *p, json_t *policy)
 	json_t *body = json_object_get(policy, "body");
 	if (!c) {
 		ast_conjuncts(body, p->filters);
+		DATA_EACH(filter, p->filters)
+			(void)lenient(p, filter);
 		return 0;
 	}
 	const char *type = !c->own ? c->type : strcmp(c->own, "json") == 0 ? "JSON" : NULL;
 	json_incref(body);
-	return json_object_set_new(p->masks, c->name, type ? ast_new_cast(body, type) : body);
+	return json_object_set_new(p->masks, c->name,
+	                           lenient(p, type ? ast_new_cast(body, type) : body));
 }
 
 /* == the user's conditions, which must still prune =========================================================== */

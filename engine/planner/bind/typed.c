@@ -25,6 +25,7 @@
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_view.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -326,7 +327,7 @@ void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
 		return;
 	json_t *list = bind_typed_outputs(t, node, want->n);
 	for (size_t i = 0; i < want->n; i++)
-		bind_typed_merge(json_array_get(list, i), use, have->v[i], want->v[i]);
+		bind_convert_to_common(t, json_array_get(list, i), use, have->v[i], want->v[i]);
 }
 
 /* The parts of a UNION and its like: children, or left and right. */
@@ -550,6 +551,7 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 		           .widens_integers = catalog->overflow & BIND_WIDENS_INTEGERS,
 		           .widens_decimals = catalog->overflow & BIND_WIDENS_DECIMALS,
 		           .raises = catalog->raises,
+		           .strict = catalog->strict,
 		           .err = err,
 		           .columns = map_new(free),
 		           .ctes = map_new(row_free) };
@@ -582,5 +584,5 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 	map_free(t.ctes);
 	free(q->types);
 	q->types = row.v;
-	return rc;
+	return rc == 0 && t.has_checks ? BIND_HAS_CHECKS : rc;
 }

@@ -11,7 +11,8 @@
 #include "engine/common/types/types.h"
 #include "lib/base/map.h"
 
-/* Changes q->node and fills q->types. */
+/* Changes q->node and fills q->types. Returns BIND_HAS_CHECKS if the tree has checks (strict.h). */
+enum { BIND_HAS_CHECKS = 1 };
 struct bind_catalog;
 int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct err *err);
 
@@ -27,7 +28,9 @@ struct typed {
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
 	struct map *ctes;                                     /* name to struct typed_row */
 	bool wraps, widens_integers, widens_decimals, raises; /* of struct bind_catalog */
-	bool has_narrow_abs;           /* integers wrap around, and an abs() may still be widened */
+	bool has_narrow_abs; /* integers wrap around, and an abs() may still be widened */
+	bool strict;         /* the conversions of the expression at hand are checked (strict.h) */
+	bool has_checks;
 	bool decimal256;               /* more than a literal has that type */
 	bool widened_row;              /* a row expression got it only in case of an overflow */
 	bool keeps_constants;          /* bind_has_nullable_constant() of the SELECT at hand */

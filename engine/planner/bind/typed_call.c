@@ -18,6 +18,7 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/planner/bind/typed_standard.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -92,7 +93,7 @@ static struct types_type shift(const struct typed_call *c)
 	if (c->types[time].kind == TYPES_NULL)
 		plan_cast(c->args[time], "TIMESTAMP");
 	else if (!types_is_time(c->types[time]))
-		plan_convert(c->args[time], c->types[time], types_of(TYPES_DATETIME));
+		bind_convert(c->t, c->args[time], c->types[time], types_of(TYPES_DATETIME));
 	limit_interval(c->args[!time]);
 	/* NULL outside the years 0 to 9999 */
 	plan_become(c->e, ast_new_call1("roost_moment", ast_alias(json_copy(c->e), "")));
@@ -117,7 +118,7 @@ static struct types_type scale_interval(const struct typed_call *c, const char *
 	const size_t number = c->types[0].kind == TYPES_INTERVAL;
 	if (c->types[number].kind == TYPES_INTERVAL || types_is_time(c->types[number]))
 		return types_of(TYPES_UNKNOWN); /* DuckDB rejects it */
-	plan_convert_exactly(c->args[number], c->types[number], types_of(TYPES_DOUBLE));
+	bind_convert_exactly(c->t, c->args[number], c->types[number], types_of(TYPES_DOUBLE));
 	if (*op == '/')
 		bind_typed_divide_by(c->args[number]);
 	return types_of(TYPES_INTERVAL);
@@ -143,9 +144,9 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 	if (types_is_decimal(result))
 		return bind_typed_decimal_operator(c, op, result);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[0]))
-		plan_convert(c->args[0], c->types[0], left);
+		bind_convert(c->t, c->args[0], c->types[0], left);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
-		plan_convert(c->args[1], c->types[1], right);
+		bind_convert(c->t, c->args[1], c->types[1], right);
 	if (*op == '/' || *op == '%')
 		bind_typed_divide_by(c->args[1]);
 	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
@@ -257,7 +258,7 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
 		return;
 	if (types_is_time(to))
 		bind_typed_warn(c->t, c->args[i], from, to);
-	plan_convert(c->args[i], from, to);
+	bind_convert(c->t, c->args[i], from, to);
 }
 
 static struct types_type result_of(const struct typed_call *c, struct plan_parameter result,
@@ -545,13 +546,15 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		rc = bind_standard_call(&c, name, ret);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
-	if (defined)
-		return bind_typed_defined(&c, defined, ret);
+	struct types_type parsed = { 0 };
+	_cleanup_json_ json_t *text = bind_check_parsed(&c, name, &parsed);
 	bool has_null = false;
 	for (size_t i = 0; i < n; i++)
 		has_null |= types[i].kind == TYPES_NULL;
-	rc = overloaded_call(&c, name, ret);
-	if (rc == 0 && has_null)
+	rc = defined ? bind_typed_defined(&c, defined, ret) : overloaded_call(&c, name, ret);
+	if (rc == 0 && has_null && !defined)
 		pin_type(e, name, *ret);
+	if (rc == 0)
+		bind_check(t, e, TAKE_PTR(text), types_of(TYPES_VARCHAR), parsed);
 	return rc;
 }

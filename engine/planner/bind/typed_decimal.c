@@ -16,6 +16,7 @@
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_standard.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
 /* These only move, count or compare their arguments. */
@@ -56,7 +57,7 @@ struct types_type bind_typed_number(json_t *e)
 
 static void convert(const struct typed_call *c, size_t i, struct types_type to)
 {
-	plan_convert(c->args[i], c->types[i], to);
+	bind_convert(c->t, c->args[i], c->types[i], to);
 	c->types[i] = to;
 }
 

@@ -7,6 +7,7 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
 static bool accepts(struct types_type parameter, struct types_type argument)
@@ -55,8 +56,10 @@ static int convert(const struct typed_call *c, const struct plan_defined *f, siz
 		plan_convert_exactly(e, from, types_of(TYPES_VARCHAR));
 		from = types_of(TYPES_VARCHAR);
 	}
-	(types_sketch(to) || to.kind == TYPES_JSON ? plan_convert : plan_convert_exactly)(e, from,
-	                                                                                  to);
+	if (types_sketch(to) || to.kind == TYPES_JSON)
+		plan_convert(e, from, to);
+	else
+		bind_convert_exactly(c->t, e, from, to);
 	return 0;
 }
 

@@ -6,11 +6,12 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
 static void convert(const struct typed_call *c, size_t i, enum types_kind to)
 {
-	plan_convert(c->args[i], c->types[i], types_of(to));
+	bind_convert(c->t, c->args[i], c->types[i], types_of(to));
 	c->types[i] = types_of(to);
 }
 

@@ -22,6 +22,7 @@
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_standard.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -73,7 +74,7 @@ static int unify(struct typed *t, enum types_use use, enum ast_trino mark, json_
 		             ret->kind != TYPES_DOUBLE;
 		if ((!alike && !exact) ||
 		    (use == TYPES_ONE_COLUMN && bind_typed_needs_cast(types[i], *ret)))
-			bind_typed_merge(items[i], use, types[i], *ret);
+			bind_convert_to_common(t, items[i], use, types[i], *ret);
 	}
 	return 0;
 }
@@ -203,8 +204,8 @@ static int compare(struct typed *t, json_t *e)
 		return 0;
 	}
 	if (!meets_alike(x, y, common)) {
-		bind_typed_merge(a, use, x, common);
-		bind_typed_merge(b, use, y, common);
+		bind_convert_to_common(t, a, use, x, common);
+		bind_convert_to_common(t, b, use, y, common);
 	}
 	bind_typed_make_comparable(a, use, common);
 	bind_typed_make_comparable(b, use, common);
@@ -213,14 +214,14 @@ static int compare(struct typed *t, json_t *e)
 }
 
 /* bind_take_type() leaves a date as a string, which needs its type before it can become a number. */
-static void convert_member(json_t *e, struct types_type from, struct types_type to)
+static void convert_member(struct typed *t, json_t *e, struct types_type from, struct types_type to)
 {
 	if (types_is_time(from) && types_is_numeric(to) && plan_constant(e, "STRING"))
 		plan_convert(e, types_of(TYPES_VARCHAR), from);
 	if (from.nested || to.kind == TYPES_TIME_STRING)
 		bind_typed_merge(e, TYPES_IN, from, to);
 	else
-		plan_convert(e, from, to);
+		bind_convert(t, e, from, to);
 }
 
 /* Beside a number or a string, folding changes the result, so a materialized view must fold as queries do. */
@@ -281,7 +282,7 @@ static int members(struct typed *t, enum types_use use, enum ast_trino mark, jso
 		return 0;
 	}
 	for (size_t i = 0; !alike && i < n; i++)
-		convert_member(items[i], types[i], common);
+		convert_member(t, items[i], types[i], common);
 	for (size_t i = 0; i < n; i++)
 		bind_typed_make_comparable(items[i], use, common);
 	return 0;
@@ -335,8 +336,10 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 		items[i] = json_array_get(children, i);
 	if (strcmp(type, "OPERATOR_COALESCE") == 0)
 		return unify(t, TYPES_ONE_COLUMN, mark, items, n, ret);
-	if (strcmp(type, "OPERATOR_TRY") == 0)
-		return bind_typed_expr(t, items[0], ret);
+	if (strcmp(type, "OPERATOR_TRY") == 0) { /* without checks, a failed conversion is NULL */
+		plan_become(e, json_incref(items[0]));
+		return bind_typed_value(t, e, ret);
+	}
 	if (strstr(type, "EXTRACT") && n == 2)
 		return part(t, e, items, ret);
 	*ret = types_of(strstr(type, "CONSTRUCTOR")              ? TYPES_UNKNOWN
@@ -392,16 +395,10 @@ static struct types_type written_type(struct typed *typed, const json_t *cast)
 	return t;
 }
 
-static int cast(struct typed *t, json_t *e, struct types_type *ret)
+/* The operand of the cast e has the type `from`, and *ret is the type that was written. */
+static int convert_operand(struct typed *t, json_t *e, struct types_type from,
+                           struct types_type *ret)
 {
-	struct types_type from;
-	json_object_del(e, AST_PREPARED);
-	int rc = bind_typed_expr(t, json_object_get(e, "child"), &from);
-	if (rc < 0)
-		return rc;
-	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
-		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
-	*ret = written_type(t, e);
 	if (from.origin.elapsed && types_is_time(*ret))
 		return err_set(t->err, SQL_ERR(1064),
 		               "With STANDARD_SQL, a difference of times is not a date; use "
@@ -437,6 +434,26 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	if (raises && ret->kind == TYPES_DECIMAL && types_is_numeric(from))
 		json_object_set_new(e, "try_cast", json_false());
 	return 0;
+}
+
+static int cast(struct typed *t, json_t *e, struct types_type *ret)
+{
+	struct types_type from;
+	json_t *child = json_object_get(e, "child");
+	json_object_del(e, AST_PREPARED);
+	int rc = bind_typed_expr(t, child, &from);
+	if (rc < 0)
+		return rc;
+	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
+		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
+	*ret = written_type(t, e);
+	_cleanup_json_ json_t *operand = data_get_bool(e, "try_cast", false)
+	                                         ? NULL
+	                                         : bind_check_operand(t, child, from, *ret);
+	rc = convert_operand(t, e, from, ret);
+	if (rc == 0)
+		bind_check(t, e, TAKE_PTR(operand), from, *ret);
+	return rc;
 }
 
 const struct types_type *bind_typed_column(const struct typed *t, const json_t *e)
@@ -499,7 +516,7 @@ int bind_typed_condition(struct typed *t, json_t *e)
 	bind_standard_literal(e, &type, types_of(TYPES_BOOLEAN));
 	if (rc == 0 &&
 	    (types_is_text(type) || type.kind == TYPES_DECIMAL256 || types_is_time(type)))
-		plan_convert(e, type, types_of(TYPES_BOOLEAN));
+		bind_convert(t, e, type, types_of(TYPES_BOOLEAN));
 	return rc;
 }
 
@@ -564,10 +581,13 @@ static int value(struct typed *t, json_t *e, struct types_type *ret)
 
 int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 {
-	const bool widens = t->widens_decimals;
+	const bool widens = t->widens_decimals, strict = t->strict;
+	if (t->catalog->strict && bind_take_lenient(e))
+		t->strict = false;
 	t->widens_decimals = widens && !bind_is_group_key(t->ordinary_keys, e);
 	const int rc = ast_blame(e, t->err, value(t, e, ret));
 	t->widens_decimals = widens;
+	t->strict = strict;
 	if (rc == 0 && t->probes)
 		bind_typed_probe(t, e, *ret);
 	return rc;

@@ -8,6 +8,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/planner/bind/strict.h"
 #include "engine/parser/translate/macro.h"
 
 static bool is_array(const struct typed_call *c, size_t i)
@@ -21,7 +22,7 @@ static bool sum(const struct typed_call *c, struct types_type *ret)
 {
 	if (c->types[0].kind != TYPES_BOOLEAN)
 		return false;
-	plan_convert(c->args[0], c->types[0], types_of(TYPES_TINYINT));
+	bind_convert(c->t, c->args[0], c->types[0], types_of(TYPES_TINYINT));
 	*ret = types_of(TYPES_BIGINT);
 	return true;
 }
@@ -41,7 +42,7 @@ static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 		return false;
 	/* DuckDB needs a constant separator. */
 	*ret = types_of(TYPES_VARCHAR);
-	plan_convert(c->args[1], c->types[1], *ret);
+	bind_convert(c->t, c->args[1], c->types[1], *ret);
 	plan_become(c->e,
 	            sql_macro("(a, separator) -> substring(array_to_string(list_transform(a, x -> "
 	                      "separator || CAST(x AS VARCHAR)), ''), len(separator) + 1)",
@@ -113,8 +114,8 @@ static int stop_at_column(void *arg, json_t *node, struct err *err)
 static bool approximate_quantile(const struct typed_call *c, struct types_type *ret)
 {
 	*ret = types_of(TYPES_DOUBLE);
-	plan_convert(c->args[0], c->types[0], *ret);
-	plan_convert(c->args[1], c->types[1], *ret);
+	bind_convert(c->t, c->args[0], c->types[0], *ret);
+	bind_convert(c->t, c->args[1], c->types[1], *ret);
 	if (ast_is(c->e, "WINDOW")) {
 		json_object_set_new(c->e, "function_name", json_string("quantile_cont"));
 		return true;
@@ -133,7 +134,7 @@ static bool correlation(const struct typed_call *c, struct types_type *ret)
 {
 	*ret = types_of(TYPES_DOUBLE);
 	for (size_t i = 0; i < c->n; i++)
-		plan_convert(c->args[i], c->types[i], *ret);
+		bind_convert(c->t, c->args[i], c->types[i], *ret);
 	plan_become(c->e, ast_new_call1("roost_finite", bind_typed_renamed(c->e, "corr")));
 	return true;
 }
@@ -194,7 +195,7 @@ static bool shift_left(const struct typed_call *c, struct types_type *ret)
 		return false;
 	*ret = types_of(TYPES_BIGINT);
 	for (size_t i = 0; i < c->n; i++)
-		plan_convert(c->args[i], c->types[i], *ret);
+		bind_convert(c->t, c->args[i], c->types[i], *ret);
 	plan_become(c->e, ast_new_call2("roost_shift_left", json_incref(c->args[0]),
 	                                json_incref(c->args[1])));
 	return true;
@@ -217,7 +218,7 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	if (!types_is_integer(c->types[0]) || c->types[0].kind >= TYPES_BIGINT)
 		return false;
 	*ret = types_of(c->types[0].kind + 1);
-	plan_convert(c->args[0], c->types[0], *ret);
+	bind_convert(c->t, c->args[0], c->types[0], *ret);
 	return true;
 }
 
@@ -225,7 +226,7 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 static bool seeded(const struct typed_call *c, struct types_type *ret)
 {
 	bool sequence = ast_is(c->args[0], "CONSTANT") && c->types[0].kind != TYPES_NULL;
-	plan_convert(c->args[0], c->types[0], types_of(TYPES_BIGINT));
+	bind_convert(c->t, c->args[0], c->types[0], types_of(TYPES_BIGINT));
 	plan_become(
 		c->e,
 		sequence
@@ -254,7 +255,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))
 		return false;
 	if (kind == TYPES_VARCHAR)
-		plan_convert(c->args[0], c->types[0], types_of(TYPES_DOUBLE));
+		bind_convert(c->t, c->args[0], c->types[0], types_of(TYPES_DOUBLE));
 	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "BIGINT"));
 	*ret = types_of(TYPES_BIGINT);
 	return true;
@@ -289,7 +290,7 @@ static bool of_doubles(const struct typed_call *c, struct types_type *ret)
 /* DuckDB's is NULL without values. */
 static bool count_if(const struct typed_call *c, struct types_type *ret)
 {
-	plan_convert(c->args[0], c->types[0], types_of(TYPES_BOOLEAN));
+	bind_convert(c->t, c->args[0], c->types[0], types_of(TYPES_BOOLEAN));
 	plan_become(c->args[0], sql_macro("(x) -> CASE WHEN x THEN 1 END",
 	                                  json_pack("[o]", json_copy(c->args[0]))));
 	json_object_set_new(c->e, "function_name", json_string("count"));
@@ -317,7 +318,7 @@ static bool field(const struct typed_call *c, struct types_type *ret)
 /* null_or_empty(), of a text or an array */
 static bool is_empty(const struct typed_call *c, struct types_type *ret)
 {
-	plan_convert(c->args[0], c->types[0],
+	bind_convert(c->t, c->args[0], c->types[0],
 	             c->types[0].nested ? c->types[0] : types_of(TYPES_VARCHAR));
 	plan_become(c->e,
 	            ast_new_compare("COMPARE_EQUAL",
@@ -334,7 +335,7 @@ static bool shift_logical(const struct typed_call *c, struct types_type *ret)
 	bool narrow = types_is_integer(c->types[0]) && c->types[0].kind < TYPES_BIGINT;
 	*ret = types_of(TYPES_BIGINT);
 	for (size_t i = 0; i < c->n; i++)
-		plan_convert(c->args[i], c->types[i], *ret);
+		bind_convert(c->t, c->args[i], c->types[i], *ret);
 	json_t *bits = ast_new_int(narrow ? 8 << (c->types[0].kind - TYPES_TINYINT) : 64);
 	json_array_append_new(json_object_get(c->e, "arguments"),
 	                      json_pack("{s:s, s:o}", "name", "", "expression", bits));

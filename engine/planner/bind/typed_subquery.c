@@ -9,6 +9,7 @@
 #include "engine/planner/bind/typed_time.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_trino.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
 /* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
@@ -47,7 +48,7 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		          : types_sketch(y) ? types_sketch_array(types_sketch(y))
 		                            : y;
 		if (converts)
-			bind_typed_merge(operand, use, x, common);
+			bind_convert_to_common(t, operand, use, x, common);
 	}
 	bind_typed_convert_part(t, use, node, row, &(struct typed_row){ want, row->n });
 	return 0;

@@ -11,6 +11,7 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
 struct types_type bind_time_as_text(struct typed *t, json_t *e, struct types_type type)
@@ -72,7 +73,7 @@ int bind_time_today(const struct typed *t, json_t *call)
 /* == calls =================================================================================================== */
 static void convert(const struct typed_call *c, size_t i, enum types_kind to)
 {
-	plan_convert(c->args[i], c->types[i], types_of(to));
+	bind_convert(c->t, c->args[i], c->types[i], types_of(to));
 	c->types[i] = types_of(to);
 }
 

@@ -17,6 +17,7 @@
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/ddl/policies.h"
+#include "engine/sql/query/insert_mode.h"
 #include "lib/data/json.h"
 
 enum { NAME_LONGEST = 64 };
@@ -188,7 +189,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
                         struct sql_external *x, uint64_t *ret_rows, struct err *err)
 {
 	struct sql_create_table *c = st->create;
-	const struct sql_query_context cx = sql_session_context(s);
+	struct sql_query_context cx = sql_session_context(s);
 	const struct lake_name name = sql_external_name(x);
 	_cleanup_json_ json_t *described = NULL, *columns = json_array(), *there = NULL;
 	if (!c || c->refresh || c->keys_type != META_KEYS_DUPLICATE ||
@@ -219,6 +220,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	lake_forget(s->server->lake, lake_id(&name));
 	rc = sql_policies_external_created(s, x->db, x->name, c->policies, err);
 	const bool attached = rc == 0;
+	cx.modes |= sql_strict_mode(s);
 	if (rc == 0 && c->query.p)
 		rc = sql_query_insert(
 			&cx,

@@ -16,6 +16,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/session/retry.h"
+#include "engine/sql/query/insert_mode.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -211,13 +212,14 @@ static char *failing_inputs(struct scan scan, const struct meta_column *c)
 	return inputs;
 }
 
-/* The compiled expression, as reads will evaluate it; under ERROR_IF_OVERFLOW, as writes will. */
+/* The compiled expression, as reads will evaluate it; with the checks that writes add. */
 static int probe_of(const struct scan *scan, const struct meta_column *c, char **ret)
 {
-	const struct sql_query_context cx = sql_session_context(scan->check->s);
+	struct sql_query_context cx = sql_session_context(scan->check->s);
+	cx.modes |= sql_strict_mode(scan->check->s);
 	const char *stored = data_text(c->generated, "sql");
 	_cleanup_json_ json_t *strict = NULL;
-	if (cx.modes & SQL_MODE_ERROR_IF_OVERFLOW) {
+	if (cx.modes & (SQL_MODE_ERROR_IF_OVERFLOW | SQL_MODE_STRICT)) {
 		_cleanup_json_ json_t *definition = meta_table_definition(scan->next);
 		json_t *columns = json_object_get(definition, "columns");
 		DATA_EACH(other, columns)

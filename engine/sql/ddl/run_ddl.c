@@ -27,6 +27,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/ddl/policies.h"
+#include "engine/sql/query/insert_mode.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -386,6 +387,7 @@ static int fill(struct sql_session *s, const struct sql_statement *st, const cha
 		               : sql_materialized_refresh(s, st, db, err);
 	struct sql_query_context cx = sql_session_write_context(s);
 	cx.rewrites = sql_session_rewrites(s);
+	cx.modes |= sql_strict_mode(s);
 	apply_overflows(&cx, s->binding);
 	return sql_query_insert(&cx, &(struct sql_insert){ db, name, .query = c->query }, ret_rows,
 	                        err);

@@ -498,6 +498,19 @@ static json_t *own_expressions(const struct builder *b)
 	return with_entries(b, select_of(items, from_clause(b, PLAIN), condition(b)), false);
 }
 
+/* The column that each item of `rows` is for. */
+static json_t *target_names(const struct builder *b)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; i < b->t->n_columns; i++)
+		json_array_append_new(names, json_string(b->t->columns[i].name));
+	json_array_append_new(names, json_null());
+	for (size_t i = 0; !b->c->direct && i < b->c->values.n; i++)
+		json_array_append_new(names,
+		                      json_string(b->t->columns[b->c->values.v[i].column].name));
+	return names;
+}
+
 static int add_clause(struct builder *b, const json_t *clause, int number, struct err *err)
 {
 	_cleanup_json_ json_t *values = NULL;
@@ -556,5 +569,7 @@ int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, 
 		build_id_probes(&b);
 	else
 		build(&b);
+	if (ret->rows && ret->marking != SQL_MARKS_ONLY)
+		json_object_set_new(ret->rows, BIND_TARGETS, target_names(&b));
 	return 0;
 }

@@ -19,6 +19,7 @@
 #include "engine/sql/dml/defaults.h"
 #include "engine/sql/write/copy.h"
 #include "engine/sql/session/binding.h"
+#include "engine/sql/query/insert_mode.h"
 #include "lib/data/json.h"
 
 struct change {
@@ -275,6 +276,7 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		                     .written = written,
 		                     .arg = &c };
 	uint64_t rows = 0;
+	cx.modes |= sql_strict_mode(s);
 	int rc = sql_session_resolve(s, st->db, &c.db, err);
 	if (rc == 0)
 		rc = sql_refuse_system(c.db, err);

@@ -6,6 +6,7 @@
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"
+#include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -198,6 +199,7 @@ int sql_run_insert(struct sql_session *s, const struct sql_statement *st, struct
 		.partitions = st->partitions,
 		.dynamic = st->overwrite && sql_session_bool(s, "dynamic_overwrite")
 	};
+	cx.modes |= insert.lenient ? 0 : SQL_MODE_STRICT;
 	rc = run(&cx, &insert, &rows, &sink->insert_id, err);
 	if (rc < 0)
 		return rc;

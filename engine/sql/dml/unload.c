@@ -10,6 +10,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/sql/query/insert_mode.h"
 #include "lib/data/json.h"
 
 enum { FILE_BYTES = 1 << 30, CLEANUP_MS = 5000 };
@@ -254,8 +255,7 @@ static int run_until_fits(struct sql_query_context cx, struct str query, json_t 
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err)
 {
-	const struct sql_query_context cx = sql_session_write_context(s);
-
+	struct sql_query_context cx = sql_session_write_context(s);
 	_cleanup_json_ json_t *s3 = NULL, *columns = NULL, *unload = NULL;
 	const char *key = NULL;
 	uint64_t rows = 0;
@@ -275,6 +275,7 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
 		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i, s:O}", "kind", "objects", "table",
 	                  (json_int_t)0, "columns", columns, "distribution", "s3", s3, "prefix",
 	                  prefix, "rows_per_object", META_OBJECT_ROWS, "unload", unload);
+	cx.modes |= sql_strict_mode(s);
 	rc = run_until_fits(cx, st->query, output, &rows, err);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

@@ -47,15 +47,20 @@ static bool is_alone(json_t *node)
 	return data_is(node, "from_table.type", "BASE_TABLE");
 }
 
-static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting)
+static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting,
+                    const json_t *target)
 {
 	struct bind_catalog catalog = {
 		.table = row_table,
 		.arg = columns,
 		.overflow = BIND_UNCHECKED | (q->cx->overflow & BIND_AS_STORED),
+		.has_checks = &q->has_checks,
 		.is_row = true,
 		.sketches = q->sketches,
-		.raises = !lasting && q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW
+		.raises = !lasting && q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW,
+		.strict = !lasting && q->cx->modes & SQL_MODE_STRICT,
+		/* The inputs of a generated column may be stored values that the writer cannot read. */
+		.shows_values = !json_object_get(target, "generated"),
 	};
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
 	q->stored = true;
@@ -75,6 +80,9 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 		return err_set(q->err, SQL_ERR(1064),
 		               "the expression must depend on its row alone; time, session, "
 		               "user-defined and random functions are not allowed");
+	if (target)
+		json_object_set_new(q->ast, BIND_TARGETS,
+		                    json_pack("[s]", data_text(target, "name")));
 	_cleanup_json_ json_t *unbound = json_deep_copy(q->ast);
 	rc = bind_query(&catalog, db, text, json_incref(q->ast), &q->attempt.bound, q->err);
 	if (rc < 0 || !q->attempt.bound->may_wrap)
@@ -119,7 +127,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err, .sketches = true };
 	_cleanup_json_ json_t *of = json_array();
 	autofree char *sql = xasprintf("SELECT %s\nFROM t", text);
-	int rc = bind_row(&q, columns, sql, false);
+	int rc = bind_row(&q, columns, sql, false, target);
 	if (rc < 0)
 		return rc;
 	fit_sketch(q.attempt.bound, target);
@@ -168,7 +176,7 @@ static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t
 		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
 	                  data_text(column, "declared"));
 	cx.modes = modes;
-	return bind_row(&q, columns, text, true) == 0 &&
+	return bind_row(&q, columns, text, true, NULL) == 0 &&
 	       (int64_t)plan_row_digest(q.attempt.bound->scans,
 	                                data_get(q.attempt.bound->node, "select_list.0")) ==
 	               data_get_int(column, "generated.digest", 0);
@@ -198,7 +206,7 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *own = json_deep_copy(columns);
 	q.source = str_of(text);
-	int rc = bind_row(&q, own, text, true);
+	int rc = bind_row(&q, own, text, true, NULL);
 	if (rc == 0 && q.attempt.bound->n_advice)
 		sql_query_report(&q, q.attempt.bound->warnings);
 	if (q.reads & SQL_READS_ZONE)
@@ -258,6 +266,20 @@ static unsigned defining_modes(const struct sql_query_context *cx, json_t *colum
 	return modes;
 }
 
+/* Most generated columns have no conversion that can fail, and then cost a write only this binding. */
+static bool may_fail(const struct sql_query_context *cx, json_t *columns, const json_t *column)
+{
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx,
+		                                         .err = &(struct err)ERR_INIT,
+		                                         .sketches = true };
+	autofree char *text =
+		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
+	                  data_text(column, "declared"));
+	/* The stored expression still serves a write if its text no longer binds. */
+	return cx->modes & SQL_MODE_ERROR_IF_OVERFLOW ||
+	       (bind_row(&q, columns, text, false, column) == 0 && q.has_checks);
+}
+
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
                         struct err *err)
 {
@@ -265,11 +287,12 @@ int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, jso
 	DATA_EACH(c, columns) {
 		const char *stored = data_get_str(c, "generated.sql");
 		autofree char *plain = NULL, *checked = NULL;
-		if (!stored)
+		if (!stored || !may_fail(cx, columns, c))
 			continue;
 		struct sql_query_context strict = *cx, lenient = *cx;
 		strict.modes = defining_modes(cx, columns, c);
-		lenient.modes = strict.modes & ~(unsigned)SQL_MODE_ERROR_IF_OVERFLOW;
+		lenient.modes =
+			strict.modes & ~(unsigned)(SQL_MODE_ERROR_IF_OVERFLOW | SQL_MODE_STRICT);
 		if (generated_sql(&lenient, columns, c, &plain, err) < 0 ||
 		    generated_sql(&strict, columns, c, &checked, err) < 0)
 			return err_wrap(err, "generated column '%.200s'", data_text(c, "name"));

@@ -12,11 +12,13 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
                            json_t *expression, struct err *err);
 /* All of them in create_table's payload. */
 int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err);
-/* An expression over the fields or columns of a load, as the tree of "SELECT expression". */
+/* An expression over the fields or columns of a load, as the tree of "SELECT expression". With SQL_MODE_STRICT in the
+ * context's modes, a conversion that fails in it raises an error that names the target. */
 int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, const char *text,
                           const json_t *target /* the column that it fills, or NULL */,
                           json_t **ret, struct err *err);
-/* For a write under ERROR_IF_OVERFLOW: maps the stored SQL of each generated column that can overflow to SQL that fails instead. */
+/* For a write under SQL_MODE_STRICT or ERROR_IF_OVERFLOW: maps the stored SQL of each generated column that can lose a value to SQL that
+ * fails instead. The stored SQL stays lenient, because reads of older files evaluate it. */
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
                         struct err *err);
 /* load_plan.c: adds expressions, where, zone and overflow_checks to the answer to load/begin (rpc.h). request.timezone and

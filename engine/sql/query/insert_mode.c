@@ -7,6 +7,7 @@
 #include "engine/sql/session/vars.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/common/types/sketch.h"
+#include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
 enum { MILLION = 1000000 };
@@ -15,6 +16,11 @@ bool sql_restores_dump(struct sql_session *session)
 {
 	autofree char *mode = session ? sql_session_text(session, "sql_mode") : NULL;
 	return mode && strcasestr(mode, "NO_AUTO_VALUE_ON_ZERO");
+}
+
+unsigned sql_strict_mode(struct sql_session *session)
+{
+	return sql_session_bool(session, "enable_insert_strict") ? SQL_MODE_STRICT : 0;
 }
 
 /* function(argument) OVER () */

@@ -50,7 +50,8 @@ int sql_query_allow(struct sql_query *q, const char *db, json_t *node)
 		                           .all_roles = cx->session ? all_roles_of : NULL,
 		                           .roles_arg = (void *)cx,
 		                           .modes = cx->modes };
-	if (q->stored && !q->in_view) /* a table's expressions outlive the mode */
+	/* A table's expressions outlive the mode, and a strict statement has its own checks. */
+	if ((q->stored && !q->in_view) || cx->modes & SQL_MODE_STRICT)
 		allow.modes &= ~(unsigned)SQL_MODE_ALLOW_THROW_EXCEPTION;
 	sql_depend_on_part(cx, META_PART_GLOBAL); /* A new function may hide a built-in one. */
 	int rc = sql_udf_expand(q, db, node);

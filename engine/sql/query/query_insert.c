@@ -194,6 +194,19 @@ static void mark_values(json_t *node, const struct insert *in)
 	}
 }
 
+/* Tells the binder which column to name if a conversion fails. */
+static void name_targets(json_t *node, const struct insert *in)
+{
+	if (json_object_get(node, BIND_TARGETS) || in->rq->by_name)
+		return;
+	json_t *names = json_array();
+	for (size_t i = 0; i < in->rq->n; i++)
+		json_array_append_new(names, json_string(in->rq->columns[i]));
+	DATA_EACH(c, in->rq->n ? NULL : in->wanted)
+		json_array_append(names, json_object_get(c, "name"));
+	json_object_set_new(node, BIND_TARGETS, names);
+}
+
 /* Compaction must produce the files that its policy expects, and workers without segments cannot route rows. */
 bool sql_query_has_one_writer(const struct sql_query *q)
 {
@@ -247,6 +260,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	written.db = target ? data_text(target, "db") : insert->db;
 	written.table = target ? data_text(target, "name") : insert->table;
 	mark_values(q->ast, &in);
+	name_targets(q->ast, &in);
 	q->shape = shape_insert;
 	q->shape_arg = &in;
 	q->external_insert = &written;
@@ -301,7 +315,7 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	_cleanup_json_ json_t *checks = NULL;
 	DATA_EACH(column, insert->copies ? txn->columns : NULL)
 		(void)json_object_del(column, "generated"); /* else the writer computes it again */
-	if (q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW &&
+	if (q->cx->modes & (SQL_MODE_ERROR_IF_OVERFLOW | SQL_MODE_STRICT) &&
 	    sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)
 		return q->err->code;
 	exec_check_overflow(txn->output, checks);
@@ -314,6 +328,7 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	if (insert->subset && insert->subset->splits)
 		(void)json_object_del(txn->output, "split_rows");
 	mark_values(q->ast, &in);
+	name_targets(q->ast, &in);
 	if (insert->partial)
 		json_object_set_new(data_get(q->ast, "from_table.right"), BIND_TRUSTED,
 		                    json_true());

@@ -87,7 +87,10 @@ int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree)
 	q->ast = json_deep_copy(tree);
 	sql_depend_on_unknown(q);
 	(void)buf_add(&q->text, sql.p, sql.len);
-	return allow_tree(q, db, reads_metadata(q, db, sql), q->ast);
+	(void)json_object_del(q->ast, BIND_TARGETS);
+	const int rc = allow_tree(q, db, reads_metadata(q, db, sql), q->ast);
+	(void)json_object_set(q->ast, BIND_TARGETS, json_object_get(tree, BIND_TARGETS));
+	return rc;
 }
 
 int sql_query_parse(struct sql_query *q)

@@ -109,6 +109,7 @@ struct sql_query {
 	bool in_trial;    /* query_fitting.c */
 	bool single_node; /* the planner writes no statements of its own */
 	bool unmerged;    /* A merged attempt has failed, so views stay derived tables. */
+	bool has_checks;  /* The last binding has checked conversions (planner/bind/strict.h). */
 	bool refused;     /* True if single_node was set because a worker rejected a statement. */
 	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
 	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
@@ -185,7 +186,7 @@ int sql_query_bind_normalized(struct sql_query *q);
 /* query_retry.c: the cause of an attempt's outcome, and what it changes for the next attempt. */
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc);
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause);
-void sql_query_adapt_catalog(const struct sql_query *q, struct bind_catalog *catalog);
+void sql_query_adapt_catalog(struct sql_query *q, struct bind_catalog *catalog);
 bool sql_query_aggregates_in_scan(const struct sql_query *q);
 bool sql_query_restarts_clock(const struct sql_query *q, enum rpc_cause cause);
 /* The outcome of a query whose last attempt has returned rc. */

@@ -68,6 +68,13 @@ static bool may_blame_merge(const struct sql_query *q, enum rpc_cause cause)
 	       (d->may_fail_early || rpc_general_cause(cause) != RPC_CAUSE_OVERFLOW);
 }
 
+/* A conversion may have failed for a row that the query's conditions exclude. */
+static bool may_blame_check(const struct sql_query *q, enum rpc_cause cause)
+{
+	return q->has_checks && q->attempt.run_failed && cause == RPC_CAUSE_RAISED &&
+	       !(sql_query_overflow(q) & BIND_GUARDS_CHECKS);
+}
+
 /* A BE may lack the CNs' speed, memory or access to object storage. */
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
@@ -93,7 +100,7 @@ static enum rpc_cause cause_of(const struct sql_query *q, int rc)
 		return RPC_CAUSE_REJECTED_PLAN;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
 		return cause;
-	if (may_blame_merge(q, cause))
+	if (may_blame_check(q, cause) || may_blame_merge(q, cause))
 		return RPC_CAUSE_REJECTED_PLAN;
 	/* Only wrapping changes no type. Anything else must not happen for a row that the query discards. */
 	const bool wraps = cause == RPC_CAUSE_INTEGER_OVERFLOW && !(q->retry.overflow & BIND_WRAPS);
@@ -165,6 +172,12 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		q->retry.barriers = true;
 		return;
 	}
+	if (cause == RPC_CAUSE_REJECTED_PLAN && may_blame_check(q, (enum rpc_cause)q->err->cause)) {
+		sql_plan_drop(TAKE_PTR(q->generic));
+		q->generic_state = SQL_GENERIC_REFUSED;
+		q->retry.overflow |= BIND_GUARDS_CHECKS;
+		return;
+	}
 	if (cause == RPC_CAUSE_REJECTED_PLAN && may_blame_merge(q, (enum rpc_cause)q->err->cause)) {
 		log_warn("query=%s event=unmerged reason=\"%s\"", q->cx->query_id, q->err->msg);
 		sql_plan_drop(TAKE_PTR(q->generic));
@@ -210,15 +223,21 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 	}
 }
 
-void sql_query_adapt_catalog(const struct sql_query *q, struct bind_catalog *catalog)
+void sql_query_adapt_catalog(struct sql_query *q, struct bind_catalog *catalog)
 {
 	catalog->sketches = q->sketches || q->shape;
 	catalog->overflow = sql_query_overflow(q);
 	catalog->fitting = q->fitting;
 	catalog->raises = q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
+	catalog->strict = q->cx->modes & SQL_MODE_STRICT;
+	/* Other users can see the errors of a task. */
+	catalog->shows_values =
+		q->cx->session && q->cx->session->client && !q->cx->session->runs_stored;
+	catalog->has_checks = &q->has_checks;
 	catalog->streams = !q->output && !q->sketches;
 	/* The planner finds the parts of these generated queries by their structure. */
-	if (q->unmerged || q->sources || q->auto_increment)
+	if (q->unmerged || q->sources || q->auto_increment ||
+	    catalog->overflow & BIND_GUARDS_CHECKS)
 		catalog->disabled_rules |= PLAN_RULE_MERGE;
 	/* If the session asks for the query cache, all readers of an aggregation share its entries. */
 	if (q->cx->cached && !q->cx->cache.scan_rows)

@@ -25,8 +25,8 @@ static const struct rule {
 	{ RPC_CAUSE_PARTLY_WIDENED, IN(QUERY) | IN(UNLOAD), 1, 0, 0 },
 	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_CASTS },
 	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_IGNORES_CASTS },
-	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 6, 0,
-	  0 }, /* for policies, merged views, and each kind of arithmetic */
+	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 7, 0,
+	  0 }, /* for policies, checks, merged views, and each kind of arithmetic */
 	{ RPC_CAUSE_NODE_LOST, IN(QUERY), 8, 250, 0 },
 	{ RPC_CAUSE_LOAN_FAILED, IN(QUERY), 8, 0, 0 },
 	{ RPC_CAUSE_RESULT_LOST, IN(QUERY), 1, 0, 0 },

@@ -1,0 +1,195 @@
+"""A conversion that fails in a write fails it, but only for the rows that the statement admits."""
+import uuid
+from decimal import Decimal
+
+import pymysql
+import pytest
+from engine_fixture import Engine
+
+AMOUNT = "CAST(v AS DECIMAL(18, 2))"
+SETUP = [
+    "CREATE TABLE staging (id INT, kind STRING, v STRING)",
+    "INSERT INTO staging VALUES (1, 'amount', '12.50'), (2, 'note', '1,234.50'), (3, NULL, 'n/a'), (4, 'amount', NULL)",
+    "CREATE TABLE kinds (kind STRING, is_number BOOLEAN)",
+    "INSERT INTO kinds VALUES ('amount', true), ('note', false)",
+    f"CREATE VIEW converted AS SELECT id, kind, {AMOUNT} AS a FROM staging",
+    "CREATE TABLE ledger (amount DECIMAL(18, 2))",
+]
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=2) as e:
+        yield e
+
+
+def connect(engine, db, user="root", password=""):
+    link = pymysql.connect(host="127.0.0.1", port=engine.query_port, user=user, password=password, database=db, autocommit=True)
+
+    def run(statement):
+        with link.cursor() as cursor:
+            cursor.execute(statement)
+            return list(cursor.fetchall())
+    run.db = db
+    return run
+
+
+@pytest.fixture(scope="module")
+def database(engine):
+    db = f"d{uuid.uuid4().hex}"
+    engine.sql(f"CREATE DATABASE {db}")
+    run = connect(engine, db)
+    for statement in SETUP:
+        run(statement)
+    return db
+
+
+@pytest.fixture
+def sql(engine, database):
+    run = connect(engine, database)
+    run("TRUNCATE TABLE ledger")
+    run("DROP TABLE IF EXISTS t FORCE")
+    return run
+
+
+def error(sql, statement):
+    with pytest.raises(pymysql.MySQLError) as caught:
+        sql(statement)
+    return caught.value.args[1]
+
+
+@pytest.mark.parametrize("query", [
+    f"SELECT {AMOUNT} FROM staging WHERE id < 3",
+    "SELECT v * 2 FROM staging WHERE id < 3",
+    "SELECT coalesce(round(v, 2), 0) FROM staging WHERE id < 3",
+    "SELECT a FROM converted WHERE id < 3",
+    f"SELECT sum({AMOUNT}) FROM staging WHERE id < 3",
+    f"SELECT {AMOUNT} FROM staging WHERE id < 3 GROUP BY {AMOUNT}",
+    f"SELECT 1 UNION ALL SELECT {AMOUNT} FROM staging WHERE id < 3",
+    "SELECT datediff(v, '2024-01-01') FROM staging WHERE id = 2",
+    "SELECT year(str_to_date(v, '%d.%m.%Y')) FROM staging WHERE id = 2",
+    "SELECT year(to_date(v, 'DD.MM.YYYY')) FROM staging WHERE id = 2",
+    "SELECT CAST([v] AS ARRAY<INT>)[1] FROM staging WHERE id = 2",
+])
+def test_error_names_the_columns_and_the_value(sql, query):
+    message = error(sql, f"INSERT INTO ledger {query}")
+    assert "from column v for column amount" in message
+    assert "1,234.50" in message
+    assert sql("SELECT * FROM ledger") == []
+    assert sql(query)
+
+
+@pytest.mark.parametrize("query", [
+    f"SELECT id FROM staging WHERE {AMOUNT} > 0",
+    f"SELECT id FROM staging WHERE kind = 'note' AND coalesce({AMOUNT}, 0) > 0",
+    "SELECT id FROM staging WHERE v > 0",
+    "SELECT id FROM staging WHERE id IN (SELECT CAST(v AS DOUBLE) FROM staging)",
+    "SELECT s.id FROM staging s JOIN staging o ON CAST(s.v AS DOUBLE) = o.id",
+    "SELECT s.id FROM staging s LEFT JOIN staging o ON CAST(s.v AS DOUBLE) = o.id",
+    "SELECT CAST(id * 100 AS TINYINT) FROM staging",
+    "SELECT kind || v FROM staging",
+    "VALUES (CAST('1,5' AS DOUBLE))",
+])
+def test_failed_conversion_fails_the_insert(sql, query):
+    assert "Incorrect" in error(sql, f"INSERT INTO ledger {query}")
+    assert sql("SELECT * FROM ledger") == []
+
+
+@pytest.mark.parametrize("query", [
+    f"SELECT {AMOUNT} FROM staging WHERE kind = 'amount'",
+    f"SELECT {AMOUNT} FROM staging WHERE {AMOUNT} > 0 AND upper(kind) LIKE '%MOUNT%'",
+    f"SELECT {AMOUNT} FROM staging WHERE {AMOUNT} > 0 AND CAST(concat(id, '') AS INT) = 1",
+    f"SELECT {AMOUNT} FROM staging WHERE ({AMOUNT} > 0 AND upper(kind) = 'AMOUNT') OR id = 9",
+    f"SELECT 12.5 * count(*) / 3 FROM staging WHERE {AMOUNT} > 0 OR id IN (2, 3)",
+    f"SELECT CASE WHEN {AMOUNT} > 0 AND kind = 'amount' THEN {AMOUNT} END FROM staging",
+    f"SELECT sum(if(kind = 'amount', {AMOUNT}, 0)) FROM staging",
+    f"SELECT sum({AMOUNT}) FILTER (WHERE kind = 'amount') FROM staging",
+    f"SELECT {AMOUNT} FROM staging JOIN kinds USING (kind) WHERE is_number AND {AMOUNT} > 0",
+    f"SELECT {AMOUNT} FROM staging s JOIN kinds k ON {AMOUNT} > 0 AND s.kind = k.kind WHERE is_number",
+    f"SELECT {AMOUNT} FROM staging WHERE {AMOUNT} > 0 AND kind IN (SELECT kind FROM kinds WHERE is_number)",
+    "SELECT 12.5 FROM staging s JOIN staging o ON CAST(s.v AS DOUBLE) = o.id + 11.5 WHERE upper(s.kind) = 'AMOUNT'",
+    f"SELECT {AMOUNT} FROM (SELECT * FROM staging WHERE upper(kind) LIKE '%MOUNT%') s WHERE {AMOUNT} > 0",
+    f"SELECT {AMOUNT} FROM (SELECT DISTINCT v FROM staging JOIN kinds USING (kind) WHERE is_number) s WHERE {AMOUNT} > 0",
+    (f"SELECT {AMOUNT} FROM (SELECT v FROM staging JOIN kinds USING (kind) WHERE is_number UNION ALL SELECT '0') s "
+     f"WHERE {AMOUNT} > 0"),
+    "SELECT a FROM converted JOIN kinds USING (kind) WHERE is_number AND a > 0",
+    "SELECT CASE WHEN kind = 'amount' THEN a END FROM converted",
+    "SELECT a FROM kinds k LEFT JOIN converted c ON c.kind = k.kind AND is_number",
+    "WITH c AS (SELECT * FROM converted) SELECT x.a FROM c x JOIN c y ON x.id = y.id JOIN kinds k ON k.kind = y.kind WHERE is_number",
+    "SELECT TRY_CAST(v AS DECIMAL(18, 2)) FROM staging",
+    "SELECT TRY(v + 0) FROM staging",
+    f"/*+ SET_VAR(enable_insert_strict = false) */ INTO ledger SELECT {AMOUNT} FROM staging",
+])
+def test_excluded_and_tolerated_rows_do_not_fail(sql, query):
+    sql(f"INSERT {query}" if query.startswith("/*") else f"INSERT INTO ledger {query}")
+    assert sql("SELECT sum(amount) FROM ledger") == [(Decimal("12.50"),)]
+
+
+def test_trino_try(sql):
+    sql("SET sql_dialect = 'trino'")
+    assert "Incorrect" in error(sql, f"INSERT INTO ledger SELECT {AMOUNT} FROM staging")
+    sql(f"INSERT INTO ledger SELECT TRY_{AMOUNT} FROM staging")
+    sql("INSERT INTO ledger SELECT TRY_CAST(v AS INTEGER) FROM staging")
+    sql("INSERT INTO ledger SELECT TRY(year(date_parse(v, '%Y-%m-%d'))) FROM staging")
+    assert sql("SELECT sum(amount) FROM ledger") == [(Decimal("12.50"),)]
+
+
+@pytest.mark.parametrize("keys", ["PRIMARY KEY (id)", "DUPLICATE KEY (id)"])
+def test_changes(sql, keys):
+    sql(f"CREATE TABLE t (id INT NOT NULL, amount DECIMAL(18, 2)) {keys}")
+    sql("INSERT INTO t VALUES (1, 500), (2, 600)")
+    merge = ("MERGE INTO t USING staging s ON s.id = t.id WHEN MATCHED {} THEN UPDATE SET amount = amount + v "
+             f"WHEN NOT MATCHED AND kind = 'amount' THEN INSERT VALUES (s.id, {AMOUNT})")
+    assert "for column amount: '1,000'" in error(sql, "UPDATE t SET amount = amount + '1,000'")
+    assert "from column v for column amount: '1,234.50'" in error(sql, merge.format(""))
+    assert "from column v" in error(sql, f"DELETE FROM t USING staging s WHERE s.id = t.id AND {AMOUNT} > 0")
+    sql("UPDATE t SET amount = amount + v FROM staging s WHERE s.id = t.id AND t.amount = 500")
+    sql(merge.format("AND kind = 'amount'"))
+    assert sql("SELECT * FROM t ORDER BY id") == [(1, 525), (2, 600), (4, None)]
+    sql(f"DELETE FROM t USING staging s WHERE s.id = t.id AND {AMOUNT} > 0 AND t.amount = 525")
+    assert sql("SELECT id FROM t ORDER BY id") == [(2,), (4,)]
+
+
+def test_create_table_as_leaves_no_table(sql):
+    assert "for column a" in error(sql, "CREATE TABLE t AS SELECT * FROM converted")
+    assert sql("SHOW TABLES LIKE 't'") == []
+
+
+def test_generated_column_fails_writes_but_no_reads(sql):
+    sql("CREATE TABLE t (id INT, v STRING)")
+    sql("INSERT INTO t VALUES (1, 'n/a')")
+    add = "ALTER TABLE t ADD COLUMN n INT AS CAST(v AS INT)"
+    assert "n/a" in error(sql, add)
+    sql("SET enable_insert_strict = false")
+    sql(add)
+    sql("SET enable_insert_strict = true")
+    assert "from column v for column n" in error(sql, "INSERT INTO t VALUES (2, 'none')")
+    sql("INSERT INTO t VALUES (3, '7')")
+    sql("ALTER TABLE t COMPACT")
+    assert sql("SELECT id, n FROM t ORDER BY id") == [(1, None), (3, 7)]
+
+
+def test_materialized_view_does_not_answer_a_write(sql):
+    query = f"SELECT sum({AMOUNT}) AS total FROM staging"
+    sql(f"CREATE MATERIALIZED VIEW totals REFRESH DEFERRED MANUAL AS {query}")
+    sql("REFRESH MATERIALIZED VIEW totals WITH SYNC MODE")
+    assert "totals" in str(sql(f"EXPLAIN {query}"))
+    assert "Incorrect" in error(sql, f"INSERT INTO ledger {query}")
+    sql("DROP MATERIALIZED VIEW totals")
+
+
+def test_hidden_values_stay_hidden(engine, sql):
+    sql("CREATE USER clerk IDENTIFIED BY 'Secret-123'")
+    sql("GRANT SELECT ON VIEW converted TO clerk")
+    sql("GRANT INSERT ON TABLE ledger TO clerk")
+    clerk = connect(engine, sql.db, "clerk", "Secret-123")
+    message = error(clerk, "INSERT INTO ledger SELECT a FROM converted WHERE id = 2")
+    assert "for column amount" in message
+    assert "234" not in message
+
+    sql("CREATE TABLE t AS SELECT * FROM staging")
+    sql("GRANT SELECT ON TABLE t TO clerk")
+    sql("CREATE ROW ACCESS POLICY numbers AS (v STRING) RETURNS BOOLEAN -> CAST(v AS DOUBLE) > 0")
+    sql("ALTER TABLE t ADD ROW ACCESS POLICY numbers ON (v)")
+    clerk(f"INSERT INTO ledger SELECT {AMOUNT} FROM t WHERE {AMOUNT} > 0")
+    assert sql("SELECT * FROM ledger") == [(Decimal("12.50"),)]

@@ -1,0 +1,10 @@
+/* Long ORs of a bound query. Thread: values of one thread. */
+#ifndef ROOST_ENGINE_PLANNER_BIND_DISJUNCTION_H
+#define ROOST_ENGINE_PLANNER_BIND_DISJUNCTION_H
+
+#include <jansson.h>
+
+/* Hides them from DuckDB's optimizer. */
+void bind_shield_disjunctions(json_t *tree);
+
+#endif

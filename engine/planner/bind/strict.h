@@ -1,0 +1,44 @@
+/* Strict binding, in which a conversion that fails is an error instead of NULL (bind_catalog's `strict`).
+ *
+ * While a query is typed, each conversion that can fail is wrapped in a check. Once the tree is complete, the checks get the names of
+ * their columns and become calls that raise the error. A check never changes a value, so removing it gives the lenient expression.
+ * Thread: values of one thread. */
+#ifndef ROOST_ENGINE_PLANNER_BIND_STRICT_H
+#define ROOST_ENGINE_PLANNER_BIND_STRICT_H
+
+#include "engine/planner/bind/typed.h"
+
+/* Key of an expression, until it is typed, whose conversions are never checked. */
+#define BIND_LENIENT "lenient"
+
+/* Whether the untyped e has that key, which is removed, or is a TRY() or Trino's TRY_CAST. */
+bool bind_take_lenient(json_t *e);
+
+/* plan_convert(), plan_convert_exactly() and bind_typed_merge(), with a check if t->strict is set. */
+void bind_convert(struct typed *t, json_t *e, struct types_type from, struct types_type to);
+void bind_convert_exactly(struct typed *t, json_t *e, struct types_type from, struct types_type to);
+void bind_convert_to_common(struct typed *t, json_t *e, enum types_use use, struct types_type from,
+                            struct types_type to);
+
+/* For any other conversion. Returns a copy of its bound operand, or NULL if the conversion needs no check. */
+json_t *bind_check_operand(const struct typed *t, const json_t *operand, struct types_type from,
+                           struct types_type to);
+/* Wraps e, the finished conversion, in a check. `operand` is stolen; nothing happens if it is NULL. */
+void bind_check(struct typed *t, json_t *e, json_t *operand, struct types_type from,
+                struct types_type to);
+/* bind_check_operand() for a call that parses its first argument, such as str_to_date(). Sets *ret_to for bind_check(). */
+json_t *bind_check_parsed(const struct typed_call *c, const char *name, struct types_type *ret_to);
+
+/* bind_types(), after which the checks become expressions. targets: the value of BIND_TARGETS, or NULL. */
+struct bind;
+int bind_checked_types(const struct bind *b, const json_t *targets);
+
+/* == what its files share ==================================================================================== */
+bool bind_is_check(const json_t *node);
+bool bind_has_check(json_t *tree);
+/* Returns a copy of e without its checks. */
+json_t *bind_without_checks(const json_t *e);
+/* strict_guard.c: confines each check to the rows that the query's other conditions admit, in whatever order DuckDB evaluates them. */
+void bind_guard_checks(struct plan_query *q);
+
+#endif
