@@ -1,8 +1,10 @@
 #include "engine/cluster/nodes/moves.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "engine/catalog/meta/replicas.h"
+#include "lib/data/json.h"
 
 struct choice {
 	struct cluster_scene *s;
@@ -50,12 +52,18 @@ static bool has_fewer(const struct choice *c, size_t a, size_t b)
 	return c->s->nodes[a].tablets < c->s->nodes[b].tablets;
 }
 
-static bool has_capacity(const struct cluster_node *node, const struct meta_tablet *t)
+uint64_t cluster_tablet_bytes(const struct meta_tablet *t)
 {
 	uint64_t bytes = 0;
 	for (size_t i = 0; i < t->n_rowsets; i++)
 		bytes += t->rowsets[i].bytes;
-	return !node->unwritable && (!node->disk_total || (uint64_t)node->disk_avail / 2 >= bytes);
+	return bytes;
+}
+
+static bool has_capacity(const struct cluster_node *node, const struct meta_tablet *t)
+{
+	return !node->unwritable &&
+	       (!node->disk_total || (uint64_t)node->disk_avail / 2 >= cluster_tablet_bytes(t));
 }
 
 /* The emptiest of the best located backends that can take the replica of `from`; s->n: none can. */
@@ -226,6 +234,27 @@ static bool is_first_of_location(const struct cluster_scene *s, size_t node)
 	return true;
 }
 
+int cluster_replica_goal(const struct meta_table *t)
+{
+	int64_t goal = 0;
+	(void)str_to_i64(data_str(json_object_get(t->properties, CLUSTER_REPLICA_GOAL)), &goal);
+	return goal > 0 && goal <= META_REPLICAS_MAX ? (int)goal : 0;
+}
+
+/* A rise adds replicas only while all BEs are healthy, and keeps them unless their BE leaves. */
+static size_t wanted_replicas(const struct choice *c, const struct meta_table *table,
+                              const struct meta_tablet *t)
+{
+	const size_t least = (size_t)table->replication_num;
+	const size_t goal = (size_t)cluster_replica_goal(table);
+	if (goal <= least || !t->n_replicas || leaves(c->s, worst_replica(c, t, false)))
+		return least;
+	const size_t to = c->s->relocate && t->n_replicas < goal ? best_target(c, t, 0) : c->s->n;
+	if (to < c->s->n && has_capacity(&c->s->nodes[to], t))
+		return goal;
+	return MAX(least, MIN(t->n_replicas, goal));
+}
+
 static void plan_table(struct cluster_scene *s, const struct meta_table *t)
 {
 	_cleanup_(choice_clear) struct choice c = choice_of(s, t);
@@ -233,7 +262,8 @@ static void plan_table(struct cluster_scene *s, const struct meta_table *t)
 	if (c.held[s->n]) /* the backends have changed since they were listed */
 		return;
 	for (size_t i = 0; i < c.n_tablets && s->n_moves < CLUSTER_MOVES_MAX; i++)
-		if (!c.moving[i] && next_repair(&c, &c.tablets[i], (size_t)t->replication_num, &mv))
+		if (!c.moving[i] &&
+		    next_repair(&c, &c.tablets[i], wanted_replicas(&c, t, &c.tablets[i]), &mv))
 			take(&c, mv);
 	if (!s->balance || t->discarded_ts)
 		return;

@@ -27,6 +27,10 @@ struct cluster_scene {
 
 /* Appends moves, and plans as if those that are there had ended. */
 void cluster_plan_moves(struct cluster_scene *s, const struct meta_table *const *tables, size_t n);
+/* The property with the number of replicas to which a table is rising. */
+#define CLUSTER_REPLICA_GOAL "roost.replica_goal"
+int cluster_replica_goal(const struct meta_table *t); /* 0: no rise is pending. */
+uint64_t cluster_tablet_bytes(const struct meta_tablet *t);
 /* Where a backend is in nodes; n: it is not. */
 size_t cluster_place_of(const struct cluster_node *nodes, size_t n, int64_t id);
 

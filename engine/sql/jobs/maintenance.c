@@ -4,6 +4,7 @@
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/sql/jobs/expiry.h"
+#include "engine/sql/jobs/replication.h"
 #include "engine/sql/jobs/trash.h"
 #include "engine/sql/query/policy/pin.h"
 #include "engine/catalog/meta/checkpoint.h"
@@ -13,6 +14,7 @@
 #include "lib/base/mem.h"
 
 enum { FLUSH_MS = 50, POLL_MS = 1000, PARTITIONS_MS = 60 * 1000, FILES_MS = 10 * 60 * 1000 };
+enum { REPLICATION_MS = 3000 };
 
 struct sql_maintenance {
 	struct sql_server *server;
@@ -61,6 +63,12 @@ static int64_t maintain_trash(void *server)
 	return POLL_MS;
 }
 
+static int64_t raise_replication(void *server)
+{
+	sql_raise_replication(server);
+	return REPLICATION_MS;
+}
+
 struct sql_compaction_stats sql_maintenance_stats(struct sql_maintenance *u)
 {
 	return u ? sql_compaction_stats(u->compaction) : (struct sql_compaction_stats){ 0 };
@@ -77,6 +85,7 @@ struct sql_maintenance *sql_maintenance_start(struct sql_server *server, uint64_
 	background_timer(&u->group, POLL_MS, sweep_transactions, server->meta);
 	background_timer(&u->group, POLL_MS, maintain_partitions, u);
 	background_timer(&u->group, POLL_MS, maintain_trash, server);
+	background_timer(&u->group, POLL_MS, raise_replication, server);
 	return u;
 }
 
