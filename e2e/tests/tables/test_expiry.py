@@ -161,10 +161,10 @@ def test_a_null_date_does_not_expire_by_a_later_column(engine):
     assert keys(engine, "invoices") == [1]
 
 
-def test_a_retention_condition_can_keep_the_null_partition(engine):
+def test_a_retention_condition_keeps_the_null_partition(engine):
     engine.sql("CREATE TABLE d.undated (day DATE, k INT) PARTITION BY (day)")
     engine.sql("INSERT INTO d.undated VALUES (NULL, 1), ('2020-01-01', 2)")
-    engine.sql("ALTER TABLE d.undated SET ('partition_retention_condition' = 'day >= current_date() OR day IS NULL')")
+    engine.sql("ALTER TABLE d.undated SET ('partition_retention_condition' = 'day >= current_date()')")
     engine.wait("the old row expires", lambda: 2 not in keys(engine, "undated"))
     assert keys(engine, "undated") == [1]
 

@@ -191,6 +191,18 @@ static int decide_lists(struct sql_query *q, const json_t *where, enum meta_rows
 	return rc;
 }
 
+/* Whether the partition lists NULL for one of these columns. */
+static bool lists_null(const struct meta_partitions *p, size_t at, const json_t *columns)
+{
+	_cleanup_json_ json_t *values = meta_partition_values(&p->v[at]);
+	DATA_EACH(tuple, json_object_get(values, "in"))
+		DATA_EACH(c, json_object_get(p->by, "columns"))
+			if (!json_is_string(json_array_get(tuple, c_at)) &&
+			    data_has(columns, data_text(c, "name")))
+				return true;
+	return false;
+}
+
 int sql_partitions_match(const struct sql_query_context *cx, const char *db, const char *table,
                          struct str condition, json_t **ret, struct err *err)
 {
@@ -210,17 +222,23 @@ int sql_partitions_match(const struct sql_query_context *cx, const char *db, con
 		                  verdicts);
 	if (rc < 0)
 		return rc;
-	*ret = json_pack("{s:[], s:[], s:[]}", "all", "none", "some");
+	*ret = json_pack("{s:[], s:[], s:[], s:[]}", "all", "none", "some", "null");
 	const struct meta_partitions *p =
 		verdicts ? q.attempt.bound->scans->table->partitions : NULL;
 	DATA_EACH(c, p ? json_object_get(p->by, "columns") : NULL)
 		if (data_get(c, "expression.zone") && !data_is(c, "expression.zone", cx->zone))
 			json_object_set_new(*ret, "zone",
 			                    json_string(data_text(c, "expression.zone")));
+	_cleanup_json_ json_t *read = json_array();
+	if (p)
+		json_decref(plan_row_expression(
+			q.attempt.bound->scans,
+			json_object_get(q.attempt.bound->node, "where_clause"), read));
 	for (size_t i = 0; p && i < p->n; i++) {
-		const char *list = verdicts[i] == META_ALL_ROWS ? "all"
-		                   : verdicts[i] == META_NO_ROW ? "none"
-		                                                : "some";
+		const char *list = verdicts[i] == META_ALL_ROWS                           ? "all"
+		                   : verdicts[i] == META_NO_ROW && lists_null(p, i, read) ? "null"
+		                   : verdicts[i] == META_NO_ROW                           ? "none"
+		                                                                          : "some";
 		json_array_append_new(json_object_get(*ret, list), json_string(p->v[i].name));
 	}
 	return 0;

@@ -7,6 +7,7 @@
 
 /* *ret: {"all":[name…], "none":[…], "some":[…]}, by the possible rows for which the condition holds. "some" includes partitions
  * that cannot be decided: pruning decides ranges, and evaluation decides lists of values.
+ * "null" has those that would be in "none", but list NULL for a column of the condition.
  * "zone" is the time zone of a partition expression, if it differs from the context's. */
 int sql_partitions_match(const struct sql_query_context *cx, const char *db, const char *table,
                          struct str condition, json_t **ret, struct err *err);
