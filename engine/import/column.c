@@ -248,6 +248,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 		fits = 0;
 	if (c->readings && !(c->readings &= fits))
 		remember(&c->outlier, text, at);
+	c->dates += (fits & READ_DATE) != 0;
 	++*(fits ? &c->typed : &c->untyped);
 }
 

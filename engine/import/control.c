@@ -1,5 +1,5 @@
 /* What the user is told besides the schema: all problems of a job, or its control totals. */
-#include "engine/import/import_priv.h"
+#include "engine/import/keys.h"
 
 enum { PROBLEMS_MAX = 50, PREVIEW_ROWS = 10, PREVIEW_BYTES = 200, INTEGER_SUMS_MAX = 20 };
 
@@ -11,6 +11,22 @@ void import_add_problem(struct import *im, const char *option, char *text)
 		                      json_pack("{s:o, s:s*}", "text", data_json_string(text, "?"),
 		                                "option", option));
 	free(text);
+}
+
+void import_add_doubt(struct import_input *in, bool decided, const char *remedy, char *text)
+{
+	if (decided)
+		(void)buf_addf(&in->remarks, "Note: %s: %s\n", in->name, text);
+	else
+		(void)buf_addf(&in->stops, "%s; %s\n", text, remedy);
+	free(text);
+}
+
+void import_report_stops(struct import *im, const struct import_input *in)
+{
+	for (struct str rest = buf_str(&in->stops), line;
+	     str_split(&rest, '\n', &line) && line.len;)
+		import_problem(im, NULL, "%s: %.*s", in->name, STR_ARG(line));
 }
 
 void import_report(const struct import_job *job, char *text)
@@ -33,6 +49,17 @@ char *import_quote(const char *name)
 	struct buf quoted = BUF_INIT(IMPORT_ROW_MAX);
 	buf_add_quoted(&quoted, name, '`');
 	return buf_take(&quoted);
+}
+
+void import_add_literal(struct buf *sql, struct str text)
+{
+	(void)buf_addc(sql, '\'');
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.p[i] == '\'' || text.p[i] == '\\')
+			(void)buf_addc(sql, text.p[i]);
+		(void)buf_addc(sql, text.p[i]);
+	}
+	(void)buf_addc(sql, '\'');
 }
 
 int import_fail_on_problems(const struct import *im, struct err *err)
@@ -104,14 +131,14 @@ void import_report_totals(struct import *im, const struct import_input *in)
 		               "specify --totals force to omit %s, or --omit N,N with the rows "
 		               "that are no data, or --totals keep to load every row",
 		               in->mismatch, buf_cstr(&in->examples));
-	else if (n && in->skips_totals)
+	else if (n && (forced || (in->skips_totals && !in->may_be_journal)))
 		import_note(im, "%s: skipping %lld totals or footer row%s: %s\n", in->name, n,
 		            n == 1 ? "" : "s", buf_cstr(&in->examples));
 	else if (n && in->may_be_journal)
 		import_problem(
 			im, NULL,
 			"%s: %lld rows may be subtotals or journal lines: %s; --totals keep "
-			"loads every row, so specify --totals skip only if they are subtotals",
+			"loads every row, so specify --totals force only if they are subtotals",
 			in->name, n, buf_cstr(&in->examples));
 	else if (n)
 		import_problem(
@@ -125,18 +152,13 @@ void import_report_doubts(const struct import *im)
 {
 	for (const struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->mismatch)
-			import_say(im->job, "Warning: %s\n", in->mismatch);
+			import_say(im->job, "Note: %s\n", in->mismatch);
 		if (in->doubts.len)
 			import_say(im->job,
-			           "Warning: %s: rows that seem to restate others count as data; "
+			           "Note: %s: rows that seem to restate others count as data; "
 			           "--omit %s omits them\n",
 			           in->name, buf_cstr(&in->doubts));
-		if (in->may_be_journal)
-			import_say(im->job,
-			           "Warning: %s: the skipped rows may be journal lines; if "
-			           "they are, load the file with --totals keep instead\n",
-			           in->name);
-		import_say(im->job, "%s", buf_cstr(&in->warnings));
+		import_say(im->job, "%s", buf_cstr(&in->remarks));
 	}
 }
 
@@ -191,6 +213,19 @@ int import_find_totals(struct import *im, struct err *err)
 		if (!in->checked && check_file(im, in, err) < 0)
 			return err->code;
 	return 0;
+}
+
+int import_find_repeated_keys(struct import *im, struct err *err)
+{
+	_cleanup_(import_keys_freep) struct import_keys *keys = import_keys_new(im);
+	int rc = IMPORT_END;
+	im->keys = keys;
+	for (size_t i = 0; keys && rc == IMPORT_END && i < im->job->n_files; i++)
+		rc = check_file(im, &im->inputs[i], err);
+	im->keys = NULL;
+	if (keys && rc >= 0)
+		import_keys_check(keys);
+	return rc < 0 ? rc : 0;
 }
 
 void import_report_control_totals(const struct import *im, int64_t loaded)

@@ -142,11 +142,35 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 		               "change it to DECIMAL, or specify --strings '%s' to store text",
 		               c->name, example,
 		               convertible ? "specify --widen" : "use ALTER TABLE", c->name);
-	else
-		import_note(im,
-		            "Warning: column '%s' is a string, so amounts such as %s are stored "
-		            "as text; change it to DECIMAL, or specify --strings '%s'\n",
-		            c->name, example, c->name);
+	else if (c->formatted || c->named.amount || c->named.additive) /* 2026.10 may be a period */
+		import_problem(im, NULL,
+		               "column '%s' is a string, so amounts such as %s would be stored "
+		               "as text; change it to DECIMAL, or specify --strings '%s'",
+		               c->name, example, c->name);
+}
+
+/* Sizes do not count, because a value that does not fit stops the load anyway. */
+static const char *kind_of_type(const char *type)
+{
+	static const char *const kinds[] = { "float", "double", "date", "datetime", "json" };
+	const struct str name = { type, strcspn(type, "( ") };
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (str_caseeqs(name, kinds[i]))
+			return kinds[i];
+	if (import_is_one_of(name, IMPORT_WORDS("varchar", "char", "string", "text")))
+		return "string";
+	return "exact";
+}
+
+void import_check_declared(struct import *im, const struct import_column *c, struct str declared)
+{
+	const char *stored = data_get_str(import_target(im, str_of(c->name)), "1");
+	autofree char *type = str_dup(declared);
+	if (stored && strcmp(kind_of_type(stored), kind_of_type(type)) != 0)
+		import_problem(im, NULL,
+		               "column '%s' is %s, and --types cannot make it %s in an existing "
+		               "table; use ALTER TABLE, or remove it from --types",
+		               c->name, stored, type);
 }
 
 void import_find_misfits(struct import *im)

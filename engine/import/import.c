@@ -1,4 +1,4 @@
-#include "engine/import/import_priv.h"
+#include "engine/import/keys.h"
 #include "engine/common/types/names.h"
 
 #include "lib/base/fd.h"
@@ -92,7 +92,7 @@ static int examine(struct import *im, bool sample, struct err *err)
 	if (im->found_totals) /* their labels must not decide the types */
 		return examine(im, false, err);
 	import_plan_widening(im, NULL);
-	return 0;
+	return im->problems ? import_find_repeated_keys(im, err) : 0;
 }
 
 static int attempt(struct import *im, struct destination *d, bool sample, struct err *err)
@@ -220,6 +220,8 @@ static int load(struct import *im, struct destination *d, struct err *err)
 		return err_set(err, -EINVAL,
 		               "cannot load into %s.%s, which is a view; load into a table",
 		               job->db, job->table);
+	if (im->target && import_read_table_model(im, err) < 0)
+		return err->code;
 	if (im->target && im->inputs->parquet && job->n_files > 1 && !job->options.replace)
 		return err_set(
 			err, -EINVAL,

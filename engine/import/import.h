@@ -6,10 +6,19 @@
 
 #include "lib/data/json.h"
 
+/* The doubts that --accept settles, in the order of its words. */
+enum {
+	IMPORT_ACCEPT_ROWS = 1,
+	IMPORT_ACCEPT_EMPTY = 2,
+	IMPORT_ACCEPT_MISSING_COLUMNS = 4,
+	IMPORT_ACCEPT_REPEATED_KEYS = 8,
+};
+
 struct import_options { /* zero: detect */
 	const char *encoding, *strings, *types, *sheet, *omit;
 	char separator;
 	unsigned excluded; /* readings that --decimal and --date-order rule out */
+	unsigned accepted;
 	bool has_skip, has_header, unquoted, backslash, ragged;
 	bool replace, widen, round;
 	size_t skip, header;
@@ -20,7 +29,7 @@ struct import_options { /* zero: detect */
 		IMPORT_TOTALS_FORCE
 	} totals;
 };
-enum { IMPORT_VALUED_OPTIONS = 13, IMPORT_OPTIONS = 17 }; /* the later ones are flags */
+enum { IMPORT_VALUED_OPTIONS = 14, IMPORT_OPTIONS = 18 }; /* the later ones are flags */
 extern const char *const import_option_names[IMPORT_OPTIONS];
 /* Borrows value. That of a flag is NULL, "true" or "false". */
 int import_option_set(struct import_options *o, const char *name, const char *value,

@@ -26,7 +26,7 @@ enum {
 #define IMPORT_HEADING "report_heading" /* the column for headings that have none of their own */
 #define IMPORT_SELECT "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ "
 /* Outcomes. MISFIT: the data contradicts the inferred schema. INEXACT: the table's columns would change values.
- * TOTALS: the upload found totals rows. */
+ * TOTALS: the upload found totals or doubtful rows. */
 enum { IMPORT_END = 1, IMPORT_MISFIT, IMPORT_INEXACT, IMPORT_TOTALS };
 
 typedef VEC(int64_t) import_lines; /* ascending */
@@ -95,7 +95,7 @@ struct import_input {
 	int64_t size, offset;
 	size_t row_max;
 	bool parquet, workbook, json;
-	const char *encoding; /* NULL while everything read is ASCII */
+	const char *encoding;
 	bool transcoding;
 	iconv_t decoder;
 	struct buf window;
@@ -109,8 +109,10 @@ struct import_input {
 	uint64_t keys;   /* the columns whose values apply to the rows below */
 	bool has_titles; /* some heading has text in other columns */
 	bool totals_lead, may_be_journal;
-	char *mismatch;                    /* why the totals do not reconcile */
-	struct buf warnings;               /* for a load that succeeds */
+	char *mismatch; /* why the totals do not reconcile */
+	struct buf stops,
+		remarks;   /* The doubts that no option has decided, and the others; a line each. */
+	unsigned accepted; /* The job's --accept. */
 	bool checked, skips_totals;        /* checked: for totals */
 	int64_t skipped, skipped_headings; /* by the last reader */
 	struct buf examples;               /* of those rows */
@@ -161,7 +163,7 @@ struct import_column {
 	struct import_shape shape, comma_shape;
 	size_t longest;
 	int digits; /* the most before the decimal mark; shape has those of the inferred type */
-	int64_t typed, untyped, missing;
+	int64_t typed, untyped, missing, dates;
 	char *name, *quoted, *sql_type;
 	char *ambiguous, *outlier, *misfit; /* examples with their place, for messages */
 	bool unnamed, omitted;
@@ -227,14 +229,16 @@ struct import {
 	json_t *target; /* SHOW COLUMNS of the table, if it existed */
 	VEC(struct import_column) columns;
 	bool decided, sampled;
-	bool titled;         /* it has the column IMPORT_HEADING */
-	bool quotes_strings; /* in a row that has NULL without quotes */
-	bool sampled_keys;   /* later JSON rows may have more columns */
-	const char *table;   /* that receives the rows */
-	const char *quoted;  /* the job's database and table, for SQL */
-	bool misfits;        /* some column has one */
-	json_t *problems;    /* [{text, option?}] */
-	bool found_totals;   /* since the types were inferred */
+	bool titled;              /* it has the column IMPORT_HEADING */
+	bool quotes_strings;      /* in a row that has NULL without quotes */
+	bool sampled_keys;        /* later JSON rows may have more columns */
+	const char *table;        /* that receives the rows */
+	const char *quoted;       /* the job's database and table, for SQL */
+	bool misfits;             /* some column has one */
+	json_t *problems;         /* [{text, option?}] */
+	bool found_totals;        /* since the types were inferred */
+	bool keyed;               /* The table keeps one row for each key. */
+	struct import_keys *keys; /* Borrowed while the rows are converted, or NULL. */
 
 	int64_t sent; /* rows */
 	struct buf notes;
@@ -259,7 +263,15 @@ int import_execute(const struct import_job *job, char *statement, json_t **ret_r
 #define import_note(im, ...) ((void)buf_addf(&(im)->notes, __VA_ARGS__))
 #define import_say(job, ...) import_report(job, xasprintf(__VA_ARGS__))
 #define import_sql(job, rows, err, ...) import_execute(job, xasprintf(__VA_ARGS__), rows, err)
+/* Records a doubt about a file. It stops the load and names the remedy, unless an option has decided it. */
+void import_add_doubt(struct import_input *in, bool decided, const char *remedy, char *text);
+#define import_doubt(in, decided, remedy, ...) \
+	import_add_doubt(in, decided, remedy, xasprintf(__VA_ARGS__))
+void import_report_stops(struct import *im, const struct import_input *in);
+/* Lists a repeated key beside the other problems; without any, the upload finds it. */
+int import_find_repeated_keys(struct import *im, struct err *err);
 char *import_quote(const char *name);
+void import_add_literal(struct buf *sql, struct str text);
 int import_fail_on_problems(const struct import *im, struct err *err);
 int import_find_totals(struct import *im, struct err *err);
 /* After the whole file was read: a note or a problem that names the rows that were left out. */
@@ -271,6 +283,8 @@ void import_report_control_totals(const struct import *im, int64_t loaded);
 /* fit.c */
 int import_stored_scale(const char *type); /* negative unless it is DECIMAL or an integer */
 void import_set_misfit(struct import *im, struct import_column *c, char *example); /* takes it */
+/* Adds a problem if --types names another kind of type than the existing table has. */
+void import_check_declared(struct import *im, const struct import_column *c, struct str declared);
 void import_find_misfits(struct import *im);
 /* Writes the clauses of an ALTER TABLE that resolves the misfits, and reports them. What the options do not allow is a problem.
  * changes may be NULL. */
@@ -316,7 +330,7 @@ void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
 
 /* tally.c. Appends the next rows to a Stream Load body, or returns IMPORT_MISFIT. At the end of the file it sets in->checked, and returns
- * IMPORT_TOTALS if the file must be read again because it has totals or headings. */
+ * IMPORT_TOTALS if the file must be read again because it has totals, headings or doubtful rows. */
 int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err);
 
 /* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */

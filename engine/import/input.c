@@ -7,7 +7,7 @@
 #include "lib/base/fd.h"
 #include "lib/data/unpack.h"
 
-enum { MAGIC_BYTES = 64, EXPANSION = 4, FOREIGN_RUN = 4 };
+enum { MAGIC_BYTES = 64, EXPANSION = 4 };
 
 static struct str read_magic(const struct import_input *in, char bytes[MAGIC_BYTES])
 {
@@ -89,7 +89,8 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (in->fd < 0 || fstat(in->fd, &st) < 0)
 		return err_errno(err, "could not open the file");
 	in->size = st.st_size;
-	in->notes.max = in->warnings.max = IMPORT_CHUNK;
+	in->notes.max = in->stops.max = in->remarks.max = IMPORT_CHUNK;
+	in->accepted = job->options.accepted;
 	in->examples.max = in->doubts.max = IMPORT_ROW_MAX;
 	in->checked = job->options.totals == IMPORT_TOTALS_KEEP;
 	in->skips_totals = job->options.totals == IMPORT_TOTALS_SKIP ||
@@ -141,32 +142,16 @@ static bool is_ascii(struct str s)
 	return !(all & 0x8080808080808080);
 }
 
-/* Western text has isolated accents. Runs of high bytes indicate another script, and UTF-8 accents a mix of encodings. */
-static bool looks_western(struct str s)
-{
-	size_t run = 0;
-	for (size_t i = 0; i < s.len && run < FOREIGN_RUN; i++) {
-		if (run && (uint8_t)s.p[i - 1] == 0xc3 && (s.p[i] & 0xc0) == 0x80)
-			return false;
-		run = s.p[i] & 0x80 ? run + 1 : 0;
-	}
-	return run < FOREIGN_RUN;
-}
-
-/* A character that the chunk cuts off is left for the next read. */
-static int decode(struct import_input *in, char *raw, size_t n, struct err *err)
+/* A character that the chunk cuts off is left for the next read. After a failure, the window ends at the invalid byte. */
+static int decode(struct import_input *in, char *raw, size_t n)
 {
 	size_t left = n, room = n * EXPANSION;
 	char *out = buf_reserve(&in->window, room);
-	if (iconv(in->decoder, &raw, &left, &out, &room) == (size_t)-1 &&
-	    (errno == EILSEQ || left == n || in->offset + (int64_t)n == in->size))
-		return err_set(err, -EILSEQ,
-		               "byte %lld is not valid %s; specify --encoding, such as "
-		               "windows-1251 or shift_jis",
-		               (long long)in->offset + (long long)(n - left) + 1, in->encoding);
+	const bool invalid = iconv(in->decoder, &raw, &left, &out, &room) == (size_t)-1 &&
+	                     (errno == EILSEQ || left == n || in->offset + (int64_t)n == in->size);
 	in->window.len = (size_t)(out - in->window.p);
 	in->offset += (int64_t)(n - left);
-	return 0;
+	return invalid ? -EILSEQ : 0;
 }
 
 static int read_chunk(struct import_input *in, size_t wanted, struct err *err)
@@ -177,20 +162,31 @@ static int read_chunk(struct import_input *in, size_t wanted, struct err *err)
 		return n ? err_errno(err, "could not read the file")
 		         : err_set(err, -EIO, "the file was truncated during the load");
 	struct str chunk = { to, (size_t)n };
-	bool guessing = !in->encoding;
-	if ((guessing || strcmp(in->encoding, "UTF-8") == 0) && is_ascii(chunk)) {
+	if (strcmp(in->encoding, "UTF-8") == 0 && is_ascii(chunk)) {
 		in->window.len += chunk.len;
 		in->offset += n;
 		return 0;
 	}
 	autofree char *raw = memcpy(xmalloc(chunk.len), to, chunk.len);
-	if (guessing && set_encoding(in, "UTF-8", err) < 0)
-		return err->code;
-	int rc = decode(in, raw, chunk.len, err);
-	if (rc == 0 || !guessing || !looks_western((struct str){ raw, chunk.len }))
-		return rc;
-	return set_encoding(in, "Windows-1252", err) < 0 ? err->code
-	                                                 : decode(in, raw, chunk.len, err);
+	return decode(in, raw, chunk.len);
+}
+
+/* Reads the file again, so that valid files need no count of their lines. */
+static int64_t undecodable_line(struct import_input *in)
+{
+	struct err ignored = ERR_INIT;
+	int64_t feeds = 0, returns = 0;
+	in->rest = STR_LIT("");
+	in->offset = 0;
+	for (int rc = set_encoding(in, in->encoding, &ignored); rc == 0 && in->offset < in->size;) {
+		in->window.len = 0;
+		rc = read_chunk(in, IMPORT_CHUNK, &ignored);
+		for (size_t i = 0; i < in->window.len; i++) {
+			feeds += in->window.p[i] == '\n';
+			returns += in->window.p[i] == '\r';
+		}
+	}
+	return 1 + (feeds ? feeds : returns);
 }
 
 int import_input_more(struct import_input *in, struct err *err)
@@ -207,24 +203,25 @@ int import_input_more(struct import_input *in, struct err *err)
 	/* Doubling keeps the rescanning of a long row linear. */
 	size_t wanted = MAX(IMPORT_CHUNK, in->rest.len);
 	int rc = read_chunk(in, MIN(wanted, (size_t)(in->size - in->offset)), err);
+	if (rc == -EILSEQ)
+		return err_set(err, rc,
+		               "line %lld is not valid %s; specify the file's --encoding, such as "
+		               "windows-1252 or windows-1250",
+		               (long long)undecodable_line(in), in->encoding);
 	in->window.p[in->window.len] = 0;
 	in->rest = buf_str(&in->window);
 	return rc;
 }
 
-static const char *wide_encoding(struct str magic)
+/* The encoding that a byte order mark names, or else UTF-8. */
+static const char *marked_encoding(struct str magic)
 {
-	size_t zeros[2] = { 0 };
 	if (magic.len >= 4 &&
 	    (memcmp(magic.p, "\xff\xfe\0\0", 4) == 0 || memcmp(magic.p, "\0\0\xfe\xff", 4) == 0))
 		return "UTF-32";
 	if (str_starts(magic, "\xff\xfe") || str_starts(magic, "\xfe\xff"))
 		return "UTF-16";
-	for (size_t i = 0; i < magic.len; i++)
-		zeros[i % 2] += !magic.p[i];
-	if (zeros[0] + zeros[1] <= magic.len / 4 || (zeros[0] && zeros[1]))
-		return NULL;
-	return zeros[0] ? "UTF-16BE" : "UTF-16LE";
+	return "UTF-8";
 }
 
 int import_input_rewind(struct import_input *in, const char *encoding, struct err *err)
@@ -233,14 +230,15 @@ int import_input_rewind(struct import_input *in, const char *encoding, struct er
 	in->window = (struct buf)BUF_INIT((size_t)IMPORT_ROW_MAX * (EXPANSION + 2));
 	in->rest = STR_LIT("");
 	in->offset = 0;
-	in->encoding = encoding ? encoding : wide_encoding(read_magic(in, bytes));
-	if ((in->encoding && set_encoding(in, in->encoding, err) < 0) ||
-	    import_input_more(in, err) < 0)
+	in->encoding = encoding ? encoding : marked_encoding(read_magic(in, bytes));
+	if (set_encoding(in, in->encoding, err) < 0 || import_input_more(in, err) < 0)
 		return err->code;
 	while (str_starts(in->rest, "\ufeff"))
 		in->rest = (struct str){ in->rest.p + 3, in->rest.len - 3 };
 	if (strcspn(in->rest.p, "\r\n") < in->rest.len && !in->rest.p[strcspn(in->rest.p, "\r\n")])
-		return err_set(err, -EINVAL, "the file is binary, but not Parquet");
+		return err_set(err, -EINVAL,
+		               "line 1 is binary, but the file is not Parquet; if it is text, "
+		               "specify its --encoding, such as utf-16le");
 	return 0;
 }
 
@@ -251,7 +249,8 @@ void import_input_close(struct import_input *in)
 	vec_free(&in->totals);
 	vec_free(&in->headings);
 	free(in->mismatch);
-	buf_free(&in->warnings);
+	buf_free(&in->stops);
+	buf_free(&in->remarks);
 	buf_free(&in->notes);
 	buf_free(&in->examples);
 	buf_free(&in->doubts);

@@ -14,6 +14,7 @@ enum option {
 	ESCAPE,
 	SHEET,
 	OMIT,
+	ACCEPT,
 	RAGGED,
 	REPLACE,
 	WIDEN,
@@ -22,9 +23,9 @@ enum option {
 enum { SKIP_MAX = 1000, HEADER_MAX = 9 };
 
 const char *const import_option_names[IMPORT_OPTIONS] = {
-	"encoding", "separator",  "quote",   "skip",  "header", "totals",
-	"decimal",  "date-order", "strings", "types", "escape", "sheet",
-	"omit",     "ragged",     "replace", "widen", "round"
+	"encoding", "separator",  "quote",   "skip",    "header", "totals",
+	"decimal",  "date-order", "strings", "types",   "escape", "sheet",
+	"omit",     "accept",     "ragged",  "replace", "widen",  "round"
 };
 static const char *const expected[IMPORT_OPTIONS] = {
 	"an encoding name",
@@ -40,6 +41,7 @@ static const char *const expected[IMPORT_OPTIONS] = {
 	"none|backslash",
 	"a sheet name",
 	"row numbers such as 5,9",
+	"rows|empty|missing-columns|repeated-keys",
 	"false|true",
 	"false|true",
 	"false|true",
@@ -82,6 +84,18 @@ static bool choose(enum option option, const char *value, unsigned *ret)
 	return false;
 }
 
+static bool accept_doubts(struct import_options *o, const char *list)
+{
+	unsigned choice = 0;
+	for (struct str rest = str_of(list), item; str_split(&rest, ',', &item);) {
+		autofree char *word = str_dup(str_trim(item));
+		if (!choose(ACCEPT, word, &choice))
+			return false;
+		o->accepted |= 1U << choice;
+	}
+	return true;
+}
+
 static bool set(struct import_options *o, enum option option, const char *value)
 {
 	unsigned choice = 0;
@@ -114,6 +128,8 @@ static bool set(struct import_options *o, enum option option, const char *value)
 		o->has_header = true;
 		o->header = n;
 		return numeric && n <= HEADER_MAX;
+	case ACCEPT:
+		return accept_doubts(o, value);
 	case TOTALS:
 		o->totals = IMPORT_TOTALS_SKIP + choice;
 		break;

@@ -19,6 +19,8 @@ enum {
 	REPORT_SURE = 5,       /* the same, if many sums are tried */
 };
 
+#define REPORT_FORCE "if that is right, specify --totals force"
+
 /* By column: the filled fields other than decimal amounts; in the upper half, the strings that begin with a digit. */
 typedef unsigned __int128 report_shape;
 
@@ -183,7 +185,7 @@ static inline int report_texts(const struct report *r, report_shape shape)
 struct report *import_model_new(const struct import *im, struct import_input *in);
 void import_model_add(struct report *r, const struct str *fields, const __int128 *values,
                       int64_t line);
-void import_model_end(struct report *r); /* stores the totals, headings and warnings in r->in */
+void import_model_end(struct report *r); /* stores the totals, headings and doubts in r->in */
 void import_model_free(struct report *r);
 
 /* report_verdict.c, report_doubt.c, report_heading.c: the steps for a window, and for the end. */
@@ -208,7 +210,7 @@ bool import_adds_up(const struct report_amount *a, __int128 stated, __int128 sum
                     bool marked);
 int import_significant_digits(__int128 n);
 __int128 import_common_divisor(__int128 a, __int128 b);
-/* The load stops, unless there is an excuse. */
+/* The load stops, unless the excuse is rounding or --totals force decides. */
 void import_differs(const struct report *r, struct report_difference d, const char *excuse);
 
 /* report_label.c */

@@ -203,15 +203,13 @@ void import_differs(const struct report *r, struct report_difference d, const ch
 	char stated[IMPORT_VALUE_MAX], sum[IMPORT_VALUE_MAX];
 	if (!d.line)
 		return;
-	autofree char *text =
-		xasprintf("%s: %s %lld has the total %s in column '%s', but its rows add up to %s",
-	                  r->in->name, r->in->unit, (long long)d.line,
-	                  import_format_units(d.stated, a->scale, stated), a->column->name,
-	                  import_format_units(d.sum, a->scale, sum));
+	autofree char *text = xasprintf(
+		"%s %lld has the total %s in column '%s', but its rows add up to %s", r->in->unit,
+		(long long)d.line, import_format_units(d.stated, a->scale, stated), a->column->name,
+		import_format_units(d.sum, a->scale, sum));
 	const bool rounded = d.line == r->rounded.line && d.amount == r->rounded.amount;
 	if (excuse)
-		(void)buf_addf(&r->in->warnings, "%s: %s; %s\n", rounded ? "Note" : "Warning", text,
-		               excuse);
+		import_doubt(r->in, rounded || r->forces, REPORT_FORCE, "%s; %s", text, excuse);
 	else if (!r->in->mismatch)
-		r->in->mismatch = TAKE_PTR(text);
+		r->in->mismatch = xasprintf("%s: %s", r->in->name, text);
 }

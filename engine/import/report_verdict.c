@@ -128,18 +128,37 @@ void import_settle(struct report *r)
 	r->dropped = ~(r->proven | unfinished | late | 1U | (r->leads ? 0 : 1U << 2 * BY_SHAPE));
 }
 
+static void doubt_row(const struct report *r, size_t kind)
+{
+	static const struct {
+		const char *text, *remedy; /* A remedy comes before that of --accept. */
+		bool about_total;          /* --totals force decides it. */
+	} doubts[WARN_KINDS] = {
+		[WARN_ROUND] = { "may be a total, but counts as data",
+		                 "--totals skip if it is the sum of the rows above", false },
+		[WARN_SPLIT] = { "is the sum of adjacent rows, but counts as data",
+		                 "--totals force if such rows are totals", false },
+		[WARN_BALANCE] = { "is a closing balance, but counts as data", NULL, false },
+		[WARN_LOOSE] = { "is in none of the totals, and counts as data", NULL, true },
+		[WARN_LABEL] = { "may be a total, but counts as data because it is not the sum of "
+		                 "the rows above",
+		                 NULL, false },
+		[WARN_UNCHECKED] = { "is skipped as a total, but has no amount to reconcile", NULL,
+		                     true },
+	};
+	struct import_input *in = r->in;
+	const long long line = r->warnings[kind];
+	const bool about_total = doubts[kind].about_total;
+	autofree char *omit = xasprintf("--omit %lld if it is no data", line);
+	autofree char *remedy = xasprintf("specify %s, or --accept rows to load it",
+	                                  doubts[kind].remedy ? doubts[kind].remedy : omit);
+	import_doubt(in, about_total ? r->forces : in->accepted & IMPORT_ACCEPT_ROWS,
+	             about_total ? REPORT_FORCE : remedy, "%s %lld %s", in->unit, line,
+	             doubts[kind].text);
+}
+
 void import_reconcile(struct report *r)
 {
-	static const char *const warnings[WARN_KINDS] = {
-		("may be a total, but counts as data; if it is the sum of the rows above, "
-		 "--totals skip omits it"),
-		("is the sum of adjacent rows, but counts as data; if such rows are totals, "
-		 "--totals force omits them"),
-		"is a closing balance, but counts as data; exclude it from sums",
-		"is in none of the totals, and counts as data",
-		"may be a total, but counts as data because it is not the sum of the rows above",
-		"is skipped as a total, but has no amount to reconcile"
-	};
 	const char *average = "the column is taken for an average or a code, and is not reconciled";
 	const struct report_outline *o = import_outline(r, 0, READ_JUDGE);
 	struct import_input *in = r->in;
@@ -149,8 +168,7 @@ void import_reconcile(struct report *r)
 	r->warnings[WARN_LOOSE] = in->totals.n && !in->mismatch ? o->first_loose : 0;
 	for (size_t i = in->totals.n ? WARN_LOOSE : 0; i < WARN_KINDS; i++)
 		if (r->warnings[i])
-			(void)buf_addf(&in->warnings, "Warning: %s: %s %lld %s\n", in->name,
-			               in->unit, (long long)r->warnings[i], warnings[i]);
+			doubt_row(r, i);
 	for (const struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++)
 		if (!a->carried || a->carried < a->added) /* or it is a running balance */
 			import_differs(r, a->difference,

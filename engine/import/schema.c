@@ -56,6 +56,12 @@ static bool stays_string(const struct import *im, struct str name, const char *t
 	                        IMPORT_WORDS("varchar", "char", "string", "text"));
 }
 
+static bool is_number_type(const char *type)
+{
+	return import_stored_scale(type) >= 0 ||
+	       import_is_one_of(str_of(type), IMPORT_WORDS("float", "double"));
+}
+
 int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err)
 {
 	for (*ret = 0; *ret < im->columns.n; ++*ret)
@@ -78,9 +84,7 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
 			 .has_stored_type = *type != 0,
-			 .stored_as_number =
-				 import_stored_scale(type) >= 0 ||
-				 import_is_one_of(str_of(type), IMPORT_WORDS("float", "double")),
+			 .stored_as_number = is_number_type(type),
 			 .stored_scale = import_stored_scale(type),
 			 .stored_without_time = str_caseeqs(str_of(type), "date"),
 			 .stored_as_date = strncasecmp(type, "date", 4) == 0,
@@ -95,7 +99,7 @@ static void describe_file(const struct import_rows *r, struct buf *out)
 	const char *format = r->in->json ? "JSON" : separator == '\t' ? "TSV" : "CSV";
 	(void)buf_addf(out, "%s: %s", r->in->name, r->in->workbook ? "Excel workbook" : format);
 	if (!r->in->workbook)
-		(void)buf_addf(out, ", %s", r->in->encoding ? r->in->encoding : "UTF-8");
+		(void)buf_addf(out, ", %s", r->in->encoding);
 	if (!r->in->json && !r->in->workbook && separator != '\t')
 		(void)buf_addf(out, ", separator '%c'", separator);
 	if (l->skip)
@@ -125,6 +129,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	(void)buf_adds(&im->notes, buf_cstr(&in->notes));
 	if (rc == IMPORT_END)
 		import_report_totals(im, in);
+	import_report_stops(im, in);
 	*separator = (char)(in->json       ? JSON_FILE
 	                    : in->workbook ? WORKBOOK_FILE
 	                                   : *r->layout.csv.separator.text);
@@ -162,20 +167,12 @@ static unsigned preferred(const struct import_column *c, unsigned certain, bool 
 	return certain & c->readings ? certain : conventional(c, commas);
 }
 
-/* The other column may be no amount: the outline number 1.1 would turn 48.000 into 48. */
-static void warn_of_borrowed_mark(struct import *im, const struct import_column *c,
-                                  unsigned certain, bool commas)
+/* Another column's decimal mark only rules the convention out. It may be no amount: the outline number 1.1 would turn 48.000 into 48. */
+static unsigned decisive(const struct import_column *c, unsigned certain, bool commas)
 {
-	const unsigned mark = certain & READ_NUMBER;
-	if (!c->ambiguous || (c->readings & READ_NUMBER) != READ_NUMBER)
-		return;
-	if (!mark || mark == READ_NUMBER || mark == conventional(c, commas))
-		return;
-	import_note(im,
-	            "Warning: column '%s': %s is read with a decimal %s only because another "
-	            "column has one; if that is wrong, specify --decimal %s\n",
-	            c->name, c->ambiguous, mark == READ_POINT ? "point" : "comma",
-	            mark == READ_POINT ? "comma" : "point");
+	if (!(c->readings & READ_NUMBER))
+		return preferred(c, certain, commas);
+	return certain & READ_COMMA ? 0 : conventional(c, commas);
 }
 
 static void note_column(struct import *im, const struct import_column *c)
@@ -189,16 +186,17 @@ static void note_column(struct import *im, const struct import_column *c)
 		            "--types '%s=DECIMAL(18,2)' to convert them\n",
 		            c->name, c->name);
 	else if (inferred && c->outlier && import_has_text_amounts(c))
-		import_note(im,
-		            "Warning: column '%s' is a string because of %s, so sum() can miss its "
-		            "amounts; %s, or specify --strings '%s' if it is text\n",
-		            c->name, c->outlier, remedy, c->name);
+		import_problem(im, NULL,
+		               "column '%s' would be a string because of %s, so sum() can miss its "
+		               "amounts; %s, or specify --strings '%s' if it is text",
+		               c->name, c->outlier, remedy, c->name);
 	else if (inferred && c->readings & READ_NUMBER && import_has_text_amounts(c))
-		import_note(
-			im,
-			"Warning: column '%s' is a string because its numbers need more than 38 "
-			"digits; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
-			c->name, c->name);
+		import_problem(im, NULL,
+		               "column '%s' would be a string because its numbers, from %s on, "
+		               "need more than 38 "
+		               "digits; specify --types '%s=DECIMAL(38,12)' --round, or --strings "
+		               "'%s' if it is text",
+		               c->name, c->amount, c->name, c->name);
 	else if (inferred && c->outlier && c->typed >= c->untyped)
 		import_note(im, "Note: column '%s' is a string because of %s\n", c->name,
 		            c->outlier);
@@ -254,8 +252,7 @@ static int decide(struct import *im, bool commas, struct err *err)
 	for (size_t i = 0; i < im->columns.n; i++) {
 		struct import_column *c = &im->columns.v[i];
 		struct err why;
-		warn_of_borrowed_mark(im, c, certain, commas);
-		if (import_column_decide(c, preferred(c, certain, commas), &why) < 0 &&
+		if (import_column_decide(c, decisive(c, certain, commas), &why) < 0 &&
 		    !(asked & c->readings)) {
 			import_problem(im, NULL, "%s", why.msg);
 			asked |= c->readings; /* one option settles all such columns */
@@ -411,9 +408,11 @@ static void note_quoting(struct import *im)
 			im->columns.v[i].quoted);
 }
 
-/* Returns whether the files lack a column. A row of target has the name at 0 and Extra at 5. */
-static bool warn_of_missing(struct import *im)
+/* Returns whether the files lack a column. A row of target has the name at 0, the type at 1, the default at 4 and Extra at 5. */
+static bool report_missing(struct import *im)
 {
+	const struct import_options *o = &im->job->options;
+	const bool erases = im->keyed && !o->replace;
 	size_t at = 0, missing = 0;
 	DATA_EACH(column, im->target) {
 		const char *name = data_text(column, "0");
@@ -422,11 +421,21 @@ static bool warn_of_missing(struct import *im)
 		    (import_column_named(im, str_of(name), &at, NULL) == 0 &&
 		     !im->columns.v[at].omitted))
 			continue;
-		import_note(
-			im,
-			"Warning: column '%s' is not in the file, and gets its default or NULL\n",
-			name);
+		const bool is_summed =
+			is_number_type(data_text(column, "1")) && !data_get_str(column, "4");
 		missing++;
+		if ((erases || is_summed) && !(o->accepted & IMPORT_ACCEPT_MISSING_COLUMNS))
+			import_problem(im, "--accept missing-columns",
+			               "column '%s' is not in the file, so %s; add it, or specify "
+			               "--accept missing-columns",
+			               name,
+			               erases ? "each row with an existing key would lose its value"
+			                      : "its sum would miss these rows");
+		else
+			import_note(im,
+			            "Note: column '%s' is not in the file, and gets its default or "
+			            "NULL\n",
+			            name);
 	}
 	return missing;
 }
@@ -440,13 +449,12 @@ static int check_names(struct import *im, struct err *err)
 			return err_set(err, -EINVAL, "--strings: the file has no column '%.*s'",
 			               STR_ARG(name));
 	rest = str_of(im->job->options.types);
-	for (struct str type; import_next_type(&rest, &name, &type);)
+	for (struct str type; import_next_type(&rest, &name, &type);) {
 		if (import_column_named(im, name, &at, err) != 0)
 			return err_set(err, -EINVAL, "--types: the file has no column '%.*s'",
 			               STR_ARG(name));
-	if (im->target && im->job->options.types)
-		(void)buf_adds(&im->notes,
-		               "Warning: --types is ignored because the table exists\n");
+		import_check_declared(im, &im->columns.v[at], type);
+	}
 	for (const struct import_column *c = im->columns.v; c != vec_end(&im->columns); c++)
 		if (im->target && !c->omitted && !import_target(im, str_of(c->name)))
 			import_problem(im, NULL,
@@ -491,7 +499,7 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	for (size_t i = 0; rc == 0 && !im->problems && texts > 1 && i < texts; i++)
 		rc = check_alone(im, &im->inputs[i], mixed, im->sampled, err);
 	/* Later rows may resolve an ambiguity, or have a missing key. */
-	bool doubt = rc < 0 || (warn_of_missing(im) && im->sampled_keys) || im->problems;
+	bool doubt = rc < 0 || (report_missing(im) && im->sampled_keys) || im->problems;
 	for (size_t i = 0; i < im->columns.n; i++)
 		doubt |= needs_all_rows(&im->columns.v[i]);
 	if (im->sampled && doubt)

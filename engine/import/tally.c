@@ -1,4 +1,5 @@
 /* Converts rows for Stream Load, and adds them up exactly. */
+#include "engine/import/keys.h"
 #include "engine/import/warnings.h"
 
 enum { COMPARED_DIGITS = 27, COPY_PAUSE = 16 };
@@ -44,6 +45,8 @@ static void add_row(struct import_rows *r, int64_t line)
 		r->values[i] = value < limit && value > -limit ? value : 0;
 	}
 	r->im->sent++;
+	if (r->im->keys)
+		import_keys_add(r->im->keys, r, line);
 	if (r->report) {
 		import_model_add(r->report, fields, r->values, line);
 		import_warnings_observe(r->warnings, fields);
@@ -126,5 +129,5 @@ int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err
 		               "%s has more than %d totals rows or headings; --totals keep loads "
 		               "every row",
 		               in->name, IMPORT_TOTALS_MAX);
-	return is_rearranged(in) ? IMPORT_TOTALS : IMPORT_END;
+	return is_rearranged(in) || in->stops.len || in->mismatch ? IMPORT_TOTALS : IMPORT_END;
 }

@@ -1,7 +1,7 @@
 /* Sends the files by Stream Load: all text files as one converted CSV body, Parquet files unchanged and one by one. */
 #include <unistd.h>
 
-#include "engine/import/import_priv.h"
+#include "engine/import/keys.h"
 #include "lib/base/fd.h"
 #include "lib/data/base64.h"
 #include "lib/net/http_client.h"
@@ -39,8 +39,12 @@ static int fill_text(struct upload *u)
 			rc = 0;
 		}
 	}
-	u->read_all |= rc == IMPORT_END;
-	return rc == IMPORT_END ? 0 : rc;
+	if (rc != IMPORT_END)
+		return rc;
+	u->read_all = true;
+	if (u->im->keys)
+		import_keys_check(u->im->keys);
+	return import_fail_on_problems(u->im, u->err);
 }
 
 static int fill_parquet(struct upload *u)
@@ -244,6 +248,8 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 	autofree char *authorization = xasprintf("Authorization: Basic %s", encoded);
 	struct import_input *last = &im->inputs[job->n_files - 1];
 	int rc = http_client_new(&(struct http_tls){ .ca_file = job->ca_file }, &client, err);
+	_cleanup_(import_keys_freep) struct import_keys *keys = import_keys_new(im);
+	im->keys = keys;
 	im->sent = 0;
 	for (size_t i = 0; i < im->columns.n; i++)
 		im->columns.v[i].sum = (struct import_sum){ 0 };
@@ -271,5 +277,6 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 		import_rows_closep(&u.rows);
 		buf_free(&u.pending);
 	}
+	im->keys = NULL;
 	return rc;
 }

@@ -22,13 +22,15 @@ struct import_warnings {
 	bool date_seen[DATE_SLOTS];
 	int64_t distinct_dates;
 	import_lines undated, subtotals;
+	import_lines dateless; /* Like undated, with balances and labels in place of a date. */
+	int64_t dated, first_dated, last_dated; /* The number of the other rows, and their lines. */
 };
 
 static bool has_dates(const struct import_column *c)
 {
 	/* The labels of totals make a column a string until they are skipped. */
 	return c->type == IMPORT_DATE ||
-	       (c->type == IMPORT_STRING && c->named.date && c->typed > c->untyped);
+	       (c->type == IMPORT_STRING && (c->named.date ? c->typed : c->dates) > c->untyped);
 }
 
 struct import_warnings *import_warnings_new(const struct report *report)
@@ -45,6 +47,7 @@ void import_warnings_free(struct import_warnings *w)
 {
 	vec_free(&w->labelled);
 	vec_free(&w->undated);
+	vec_free(&w->dateless);
 	vec_free(&w->subtotals);
 	free(w);
 }
@@ -55,12 +58,31 @@ static void remember(import_lines *lines, int64_t line)
 		vec_push(lines, line);
 }
 
+static bool is_date(const struct import_column *c, struct str field)
+{
+	struct import_value v;
+	if (report_is_null(field) || c->type != IMPORT_STRING)
+		return !report_is_null(field);
+	field = import_trim(field);
+	if (str_starts(field, "\""))
+		field = (struct str){ field.p + 1, field.len - 2 };
+	return import_parse(field, READ_YMD, &v) || import_parse(field, READ_DMY, &v) ||
+	       import_parse(field, READ_MDY, &v) || import_parse_compact_date(field, &v);
+}
+
 static void observe_date(struct import_warnings *w, const struct report_row *row,
                          const struct str *fields)
 {
-	if (!w->date || !report_is_null(fields[w->date - w->report->columns]))
+	if (!w->date)
 		return;
-	if (!row->label.opening && !row->label.balance)
+	const struct str field = fields[w->date - w->report->columns];
+	if (is_date(w->date, field)) {
+		w->first_dated = w->dated++ ? w->first_dated : row->line;
+		w->last_dated = row->line;
+		return;
+	}
+	remember(&w->dateless, row->line);
+	if (report_is_null(field) && !row->label.opening && !row->label.balance)
 		remember(&w->undated, row->line);
 }
 
@@ -169,7 +191,7 @@ static bool labelled_rows_are_large(const struct import_warnings *w)
 	return size / (double)n > 1.5 * w->unlabelled_size / (double)w->unlabelled;
 }
 
-static void warn_of_labelled_totals(const struct import_warnings *w)
+static void doubt_labelled_totals(const struct import_warnings *w)
 {
 	struct import_input *in = w->report->in;
 	/* A total shares its period with at least two lines, whereas a short bank statement has a date for each. */
@@ -182,11 +204,10 @@ static void warn_of_labelled_totals(const struct import_warnings *w)
 	autofree char *list = list_loaded(in, &lines);
 	vec_free(&lines);
 	if (list)
-		(void)buf_addf(
-			&in->warnings,
-			"Warning: %s: rows that are labelled as totals count as data: %s; if they "
-			"are totals, exclude them from sums, or load the file with --omit\n",
-			in->name, list);
+		import_doubt(
+			in, in->accepted & IMPORT_ACCEPT_ROWS,
+			"specify --omit with those that are totals, or --accept rows to load them",
+			"rows that are labelled as totals count as data: %s", list);
 }
 
 static bool first_column_is_sparse(const struct report *r)
@@ -199,26 +220,60 @@ static bool first_column_is_sparse(const struct report *r)
 	return names_groups && f->first & 1 && f->undated > 2 && 2 * f->undated >= f->lines;
 }
 
-static void warn_of_empty(struct import_input *in, const struct import_column *c, const char *rows)
+static void doubt_empty(struct import_input *in, const struct import_column *c, const char *rows)
 {
-	(void)buf_addf(&in->warnings,
-	               "Warning: %s: column '%s' is empty in %s; if a value also applies to the "
-	               "rows below it, fill it down in the file\n",
-	               in->name, c->name, rows);
+	import_doubt(in, in->accepted & IMPORT_ACCEPT_EMPTY,
+	             "if a value also applies to the rows below it, fill it down in the file, or "
+	             "else specify --accept empty",
+	             "column '%s' is empty in %s", c->name, rows);
 }
 
-static void warn_of_missing_values(const struct import_warnings *w)
+static void doubt_sparse_column(const struct report *r)
+{
+	if (first_column_is_sparse(r))
+		doubt_empty(r->in, r->columns, "most rows");
+}
+
+static bool expects_dates(const struct import_warnings *w)
 {
 	const struct report *r = w->report;
-	const bool sparse = first_column_is_sparse(r);
-	if (sparse)
-		warn_of_empty(r->in, r->columns, "most rows");
-	if (!w->date || r->in->json || (sparse && w->date == r->columns))
-		return;
-	const bool filled_down = r->in->keys >> (w->date - r->columns) & 1;
-	autofree char *list = list_loaded(r->in, &w->undated);
-	if (list && !filled_down)
-		warn_of_empty(r->in, w->date, list);
+	if (!w->date || r->in->json || r->in->keys >> (w->date - r->columns) & 1)
+		return false;
+	return w->date != r->columns || !first_column_is_sparse(r);
+}
+
+static void doubt_missing_dates(const struct import_warnings *w)
+{
+	autofree char *list = expects_dates(w) ? list_loaded(w->report->in, &w->undated) : NULL;
+	if (list)
+		doubt_empty(w->report->in, w->date, list);
+}
+
+/* In any language, an amount without a date before or after all dated rows may be a balance or a total. */
+static bool doubt_dateless_ends(const struct import_warnings *w)
+{
+	struct import_input *in = w->report->in;
+	_cleanup_buf_ struct buf omit = BUF_INIT(IMPORT_CHUNK);
+	int64_t n = 0;
+	for (size_t i = 0, at = 0; expects_dates(w) && i < w->dateless.n; i++) {
+		const int64_t line = w->dateless.v[i];
+		if (!is_loaded(in, &at, line))
+			continue;
+		if ((line > w->first_dated && line < w->last_dated) ||
+		    ++n > MIN(w->dated, LISTED_MAX))
+			return false;
+		(void)buf_addf(&omit, "%s%lld", omit.len ? "," : "", (long long)line);
+	}
+	if (!n)
+		return false;
+	autofree char *list = list_loaded(in, &w->dateless);
+	autofree char *remedy = xasprintf(
+		"specify --omit %s if that is a balance or a total, or --accept rows to load it",
+		buf_cstr(&omit));
+	import_doubt(in, in->accepted & IMPORT_ACCEPT_ROWS, remedy,
+	             "unlike in the other rows, an amount has no date in column '%s': %s",
+	             w->date->name, list);
+	return true;
 }
 
 static void explain_mismatch(const struct import_warnings *w)
@@ -231,20 +286,24 @@ static void explain_mismatch(const struct import_warnings *w)
 	in->mismatch = xasprintf("%s (a possible subtotal counts as data: %s)", mismatch, list);
 }
 
-static void warn_of_separator(struct import_input *in, char other)
+static void doubt_separator(struct import_input *in, char other)
 {
-	if (other)
-		(void)buf_addf(
-			&in->warnings,
-			"Warning: %s: tabs count as separators, but occur only after closing "
-			"quotes; if they are padding, specify --separator '%c'\n",
-			in->name, other);
+	if (!other)
+		return;
+	autofree char *remedy = xasprintf(
+		"if they are padding, specify --separator '%c', and otherwise --separator tab",
+		other);
+	import_doubt(
+		in, false, remedy,
+		"from line 1 on, tabs count as separators, but occur only after closing quotes");
 }
 
 void import_warnings_write(const struct import_warnings *w, const struct import_layout *layout)
 {
-	warn_of_separator(w->report->in, layout->other_separator);
-	warn_of_labelled_totals(w);
-	warn_of_missing_values(w);
+	doubt_separator(w->report->in, layout->other_separator);
+	doubt_labelled_totals(w);
+	if (!doubt_dateless_ends(w))
+		doubt_missing_dates(w);
+	doubt_sparse_column(w->report);
 	explain_mismatch(w);
 }

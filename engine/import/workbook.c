@@ -339,11 +339,11 @@ static void keep_merged(struct book *b, size_t start)
 			fail(b, "a merged cell exceeds 4 KiB; unmerge it");
 		r->text = xstrdup(buf_cstr(&b->out) + start);
 	} else if (!b->merged_numbers++) {
-		(void)buf_addf(
-			&b->in->notes,
-			"Warning: numbers in merged cells, as in row %llu, column %zu, are stored "
-			"once and the other rows get NULL; format an integer code as text to "
-			"repeat it\n",
+		import_doubt(
+			b->in, b->in->accepted & IMPORT_ACCEPT_EMPTY,
+			"format an integer code as text to repeat it, or specify --accept empty",
+			"numbers in merged cells, as in row %llu, column %zu, are stored once "
+			"and the other rows get NULL",
 			(unsigned long long)b->row, b->column + 1);
 	}
 }

@@ -24,9 +24,9 @@ def engine():
         yield e
 
 
-def stored(engine, content):
+def stored(engine, content, *options):
     table = next(NAMES)
-    roost(engine, "load", *SKIP, "-", table, stdin=content.replace("|", "\n").encode())
+    roost(engine, "load", *SKIP, *options, "-", table, stdin=content.replace("|", "\n").encode())
     return Counter(engine.sql(f"SELECT * FROM {table}"))
 
 
@@ -44,7 +44,7 @@ def test_the_advice_gives_the_lines(layout):
 @pytest.mark.parametrize("layout", [Postings, Balances, Ranking])
 def test_sums_that_are_no_totals_do_not_stop(layout):
     for seed in range(rounds(25, 500)):
-        assert judge(ROOST, layout(seed))[0] == "right", seed
+        assert judge(ROOST, layout(seed), *["--accept", "empty"] * (layout is Postings))[0] == "right", seed
 
 
 def test_a_wrong_total_in_a_tree_stops():
@@ -77,12 +77,13 @@ def test_a_tree_beyond_the_rows_in_memory(sizes):
 def test_only_the_outline_repeats_a_value(engine, layout):
     for seed in range(rounds(12, 200)):
         report = layout(seed)
-        assert stored(engine, report.text()) == Counter(report.expected), seed
+        options = ["--accept", "empty", *["--totals", "force"] * (layout is OpenedLedger)]
+        assert stored(engine, report.text(), *options) == Counter(report.expected), seed
 
 
 @pytest.mark.parametrize(("content", "message"), [
     ("Periode;Soll|11.2025;4.750|12.2025;310", "specify --decimal"), ("Nr;Soll|1.1;4.750|1.2;310", "specify --decimal"),
-    ("Preis;Menge|11.25;4.750|2.10;310", "`Menge` DECIMAL(18, 3)"), ("期间,net|2025.1,4|2025.10,7", "`期间` STRING"),
+    ("Preis;Menge|11.25;4.750|2.10;310", "specify --decimal"), ("期间,net|2025.1,4|2025.10,7", "`期间` STRING"),
     ("account,net|410.1,4|410.10,7", "`account` STRING"), ("k,cost|a,410.1|b,410.10", "`cost` DECIMAL"),
     ("k,plan|a,.....|b,410|c,\u2014", "`plan` BIGINT"),
     ("day,k,net|2026-01-31,a,91.35|2026-01-31, b,80.10|2026-01-31, c,11.25|2026-01-31,d,7.00", "skipping 1 "),
@@ -165,7 +166,7 @@ def test_no_rows_are_misread_silently(content, message):
     ("k,net|a,5.10|b,7.25|Subtotal,12.35" + "|x,1.15|y," * 400 + "|Subtotal,460.00|a,1.00|b,2.15|Subtotal,3.15", [4, 805, 808])],
     ids=["notes", "margin", "no amounts", "empty amounts"])
 def test_other_columns_hide_no_total(content, totals):
-    status, output = dry_run(ROOST, content.replace("|", "\n"), SKIP)
+    status, output = dry_run(ROOST, content.replace("|", "\n"), SKIP + ["--strings", "note"] * ("note" in content))
     assert (status, skipped_lines(output)) == (0, totals)
 
 
@@ -193,7 +194,7 @@ def test_groups_longer_than_a_window(above):
     "day,k,Dr,Cr|2026-01-13,a,9,|,b,4,|,c,,13|2026-01-14,a,8,|,b,7,|,c,,15"],
     ids=["credit", "small sum", "long title", "small debits"])
 def test_every_line_loads(content):
-    status, output = dry_run(ROOST, content.replace("|", "\n"), [])
+    status, output = dry_run(ROOST, content.replace("|", "\n"), ["--accept", "empty"] * content.startswith("day"))
     assert not status and "heading" not in output
 
 

@@ -8,8 +8,9 @@ from decimal import Decimal
 
 import pytest
 from cli_fixture import roost
-from engine_fixture import Engine
+from engine_fixture import BUILD, Engine
 from ledger_exports import Export, xlsxwriter
+from ledger_judge import dry_run
 
 NAMES = (f"d.t{n}" for n in itertools.count())
 
@@ -43,7 +44,7 @@ def test_exports_give_the_known_entries(engine, form):
     ("a,x,10.10|a,y,20.25|a,,30.35|b,x,1.50|b,y,2.75|b,,4.25|ab,,34.60|c,x,7.15|c,,7.15|all,,41.75", [4, 7, 8, 10, 11]),
     ("a,,30.35|a,x,10.10|a,y,20.25|b,,4.25|b,x,1.50|b,y,2.75", [2, 5]),
     ("all,,34.60|a,x,10.10|a,y,20.25|b,x,4.25", [2]),
-    ("opening,,500.00|a,x,10.10|a,y,20.25|period,,30.35", [5]),
+    ("opening,,500.00|a,x,10.10|a,y,20.25|period,,30.35", [2, 5]),
     ("a,x,333.33|a,y,333.33|a,z,333.33|all,all,1000.00|Printed by Ann,,", [5, 6]),
     ("a,x,10|a,y,10|a,z,20|a,,40|b,x,5|b,y,6|b,,11", [5, 8]),
     ("a,x,10.10|a,y,20.25|a,,30.35|b,x,|b,y,|Printed by Ann,,", [4, 7]),
@@ -54,13 +55,13 @@ def test_the_totals_are_named(engine, rows, lines):
     assert "--totals skip" in output
 
 
-def test_a_weak_coincidence_is_kept_with_a_warning(engine):
-    assert "line 4 may be a total, but counts as data" in load(engine, "item,net\na,100\nb,200\nc,300\n", "--dry-run")
+def test_a_weak_coincidence_stops(engine):
+    assert "line 4 may be a total, but counts as data" in load(engine, "item,net\na,100\nb,200\nc,300\n", "--dry-run", status=1)
 
 
 @pytest.mark.parametrize("rows", ["TotalEnergies,,77.35", "Summer party,,77.35"])
-def test_a_doubtful_label_is_kept_with_a_warning(engine, rows):
-    assert "line 4 may be a total" in load(engine, f"area,account,net\na,x,10.10\na,y,20.25\n{rows}\n", "--dry-run")
+def test_a_doubtful_label_stops(engine, rows):
+    assert "line 4 may be a total" in load(engine, f"area,account,net\na,x,10.10\na,y,20.25\n{rows}\n", "--dry-run", status=1)
 
 
 def journal(dice):
@@ -85,7 +86,8 @@ def journal(dice):
 def test_the_lines_of_a_journal_are_no_subtotals(engine):
     for seed in range(1000 if os.environ.get("ROOST_SOAK") else 40):
         lines, totals = journal(random.Random(seed))
-        output = load(engine, "\n".join(lines), "--dry-run", "--totals", "skip")
+        status, output = dry_run(BUILD / "roost", "\n".join(lines), ["--totals", "skip", "--accept", "empty"])
+        assert not status or output.count("specify --") == output.count("one side of a journal") == 1, seed
         skipped = re.search(r"skipping (\d+) totals.*", output)
         assert (int(skipped[1]) if skipped else 0) == len(totals), seed
         assert all(f"line {n} " in skipped[0] for n in totals), seed
@@ -122,7 +124,8 @@ def test_gross_lines_are_no_subtotals(engine, share, header, debit, credit):
 def test_rows_that_may_be_either_get_the_safe_option(engine):
     content = "entry,account,text,net\n" + "".join(f"J{i},Costs,Invoice,{a}\nJ{i},Bank,,{a}\n" for i, a in enumerate(random_amounts(9)))
     assert "--totals keep loads every row" in load(engine, content, "--dry-run", status=1)
-    assert "the skipped rows may be journal lines" in load(engine, content, "--dry-run", "--totals", "skip")
+    assert "may be subtotals or journal lines" in load(engine, content, "--dry-run", "--totals", "skip", status=1)
+    assert "skipping 9 " in load(engine, content, "--dry-run", "--totals", "force")
 
 
 def test_a_credit_is_no_total_of_a_reversed_debit(engine):
@@ -143,7 +146,8 @@ def test_a_merged_amount_in_text_counts_once(engine):
         sheet.write_column(1, 0, ["x", "y"])
         sheet.merge_range("B2:B3", "4100")
         sheet.merge_range("C2:C3", "1,200.50")
-    assert "stored once" in load(engine, content.getvalue(), table="d.merged")
+    assert "stored once" in load(engine, content.getvalue(), table="d.merged", status=1)
+    load(engine, content.getvalue(), "--accept", "empty", table="d.merged")
     assert engine.sql("SELECT count(account), sum(net) FROM d.merged") == ((2, Decimal("1200.50")),)
 
 
@@ -171,5 +175,5 @@ def test_one_run_reports_all_problems(engine):
     assert "4 problems" in output and output.count("--round") == 1
     engine.sql(output.partition("or run: ")[2].partition("\n")[0])
     load(engine, later, *output.partition("run it again with")[2].split(), table="d.monthly")
-    load(engine, "project\nz\n", table="d.monthly")
+    load(engine, "project\nz\n", "--accept", "missing-columns", table="d.monthly")
     assert engine.sql("SELECT count(*), count(centre), sum(net) FROM d.monthly") == ((4, 3, Decimal("931.25")),)

@@ -25,9 +25,7 @@ VARIANTS = {
     "bom, crlf, no final newline": "\ufeff" + CLEAN.strip().replace("\n", "\r\n"),
     "cr": CLEAN.replace("\n", "\r"),
     "utf-16 tsv": CLEAN.replace(",", "\t").encode("utf-16"),
-    "utf-16 without bom": CLEAN.encode("utf-16-be"),
-    "german excel": "Umsatz, netto;;;\n;;;\nday;city;zip;amount\n03.04.2025;Köln;50667;1.204,50 €\n24.12.2025;Dresden;01067;-3,00 €\n;;;\n"
-    .encode("cp1252"),
+    "german excel": "Umsatz, netto;;;\n;;;\nday;city;zip;amount\n03.04.2025;Köln;50667;1.204,50 €\n24.12.2025;Dresden;01067;-3,00 €\n;;;\n",
     "us excel": 'Sales\nCreated,1/5/2026\n\nday,city,zip,amount\n4/3/2025,Köln,50667,"$1,204.50"\n12/24/2025,Dresden,01067,($3.00)\n',
     "month names": CLEAN.replace("2025-04-03", '"April 3, 2025"').replace("2025-12-24", "24-Dec-25"),
     "sep line": "sep=|\n" + CLEAN.replace(",", "|"),
@@ -84,7 +82,7 @@ def test_types(engine):
         (("1/13/2025 9:05 PM", "2025-01-02T03:04:05.25+01:00"), (datetime(2025, 1, 13, 21, 5), datetime(2025, 1, 2, 2, 4, 5, 250000))),
     ]
     lines = [",".join([str(n), *(texts[n] for texts, _ in columns)]) for n in (0, 1)]
-    table, _ = load(engine, "\n".join(lines))
+    table, _ = load(engine, "\n".join(lines), "--strings", "column_9,column_13")
     assert repr(list(zip(*rows(engine, table), strict=True))[1:]) == repr([values for _, values in columns])
 
 
@@ -102,6 +100,7 @@ def test_types(engine):
     ("city,2024,2025\nx,1,2\n", "--header 1", [("x", 1, 2)]),
     ("id,weight\n,kg\n1,2\n3,4\n", "--header 2", [(1, 2), (3, 4)]),
     ('a\tb\n"Big" Al\t1\n', "--quote none", [('"Big" Al', 1)]),
+    ("a\nKöln\n".encode("cp1252"), "--encoding windows-1252", [("Köln",)]),
     ("a\nМосква\n".encode("cp1251"), "--encoding windows-1251", [("Москва",)]),
 ])
 def test_an_ambiguity_names_the_option_that_resolves_it(engine, content, option, expected):
@@ -134,7 +133,7 @@ def test_a_failure_names_its_cause_and_leaves_nothing(engine, cause, content):
 ])
 def test_values_beyond_the_sample_decide_the_type(engine, early, late, expected):
     row = f"0,{'x' * 1000},{early}\n"
-    table, _ = load(engine, f"k,pad,v\n{row * PAST_SAMPLE}1,x,{late}\n{row * 300}".encode("cp1252"))
+    table, _ = load(engine, f"k,pad,v\n{row * PAST_SAMPLE}1,x,{late}\n{row * 300}")
     assert engine.sql(f"SELECT count(*), max(if(k = 1, v, NULL)) FROM {table} WHERE k < 2") == ((PAST_SAMPLE + 301, expected),)
 
 
@@ -144,7 +143,8 @@ def test_canonical_and_converted_rows_mix(engine):
     days = {"2024-01-31": date(2024, 1, 31), "2024-02-29": date(2024, 2, 29), "13.1.2024": date(2024, 1, 13), "": None}
     notes = {"a, b ": "a, b ", "^": "^", '"x;y"': "x;y", "": None}
     picked = [(n, *(rng.choices(list(texts), [20, 1, 1, 1])[0] for texts in (amounts, days, notes))) for n in range(15000)]
-    table, _ = load(engine, "k;amount;day;note\r\n" + "".join(";".join(map(str, row)) + "\r\n" for row in picked))
+    table, _ = load(engine, "k;amount;day;note\r\n" + "".join(";".join(map(str, row)) + "\r\n" for row in picked),
+                    "--accept", "empty")
     assert rows(engine, table) == [(n, amounts[amount], days[day], notes[note]) for n, amount, day, note in picked]
 
 
@@ -171,7 +171,7 @@ def test_appending_is_by_name_and_atomic(engine, tmp_path):
     assert "not in all files" in roost(engine, "load", tmp_path / "one", tmp_path / "other", "own.t", status=1)
     roost(engine, "load", tmp_path / "one", tmp_path / "two", "own.t")
     assert "rounded or truncated" in load(engine, "3,z,1.5\n", "--round", table="own.t")[1]
-    assert rows(engine, "own.t") == [(1, "1,50", 7), (2, "x", 7), (3, "z", 1)]
+    assert rows(engine, "own.t") == [(1, "1,50", 7), (2, "x", 7), (3, "z", 2)]
 
 
 @pytest.mark.parametrize("suffix", ["csv", "parquet"])
@@ -183,7 +183,7 @@ def test_strings_for_a_date_column_need_their_order(engine, tmp_path, suffix):
     def run(day, *options, status=0):
         rows = f"(1, '{day}', '{day} 10:30:00'), (2, '2025-01-02', '2025-01-02 00:00:00'), (3, NULL, NULL)"
         duckdb.execute(f"""COPY (FROM (VALUES {rows}) v(k, "It's due", t)) TO '{path}'""")
-        return roost(engine, "load", "--replace", *options, path, table, status=status)
+        return roost(engine, "load", "--replace", "--accept", "rows", *options, path, table, status=status)
 
     message = run("03/04/26", status=1)
     assert "'03/04/26" in message and "--date-order dmy, mdy or ymd" in message

@@ -149,14 +149,47 @@ def test_a_missing_column_is_reported(engine):
     engine.sql("CREATE DATABASE IF NOT EXISTS d")
     engine.sql("CREATE TABLE d.lacks (k INT, id BIGINT NOT NULL AUTO_INCREMENT, s STRING, v INT, n INT DEFAULT '7', g BIGINT AS k + 1)")
 
-    def warnings(content):
-        return [line for line in load(engine, "lacks", content).splitlines() if line.startswith("Warning")]
+    def notes(content, *options):
+        return [line for line in load(engine, "lacks", content, *options).splitlines() if "is not in the file" in line]
 
     for content in "K,s\n1,a\n", '{"k": 1, "s": "a"}\n':
-        assert warnings(content) == [f"Warning: column '{name}' is not in the file, and gets its default or NULL" for name in "vn"]
+        assert "column 'v' is not in the file, so its sum" in load(engine, "lacks", content, status=1)
+        assert notes(content, "--accept", "missing-columns") == [
+            f"Note: column '{name}' is not in the file, and gets its default or NULL" for name in "vn"]
     assert engine.sql("SELECT v, n FROM d.lacks") == ((None, 7),) * 2
     beyond_the_sample = ('{"k": 2, "s": "' + "x" * 1000 + '"}\n') * 3000 + '{"k": 3, "v": 1, "n": 1}\n'
-    assert not warnings(beyond_the_sample)
+    assert not notes(beyond_the_sample)
+
+
+@pytest.mark.parametrize("model", ["PRIMARY", "UNIQUE"])
+def test_a_table_with_keys_loses_no_row_or_value(engine, model):
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql(f"CREATE TABLE d.{model}_k (a STRING NOT NULL, b DECIMAL(9, 2) NOT NULL, s STRING) {model} KEY (a, b)")
+    content = "a,b,s\nx,1.5,one\nx,2,two\ny,1.5,three\nx,1.50,four\n"
+    for options in (), ("--replace",), ("--totals", "keep"):
+        assert "line 5 repeats the key of line 2" in load(engine, f"{model}_k", content, *options, status=1)
+    output = load(engine, f"{model}_k", "a,b\nx,1\nx,1\n", status=1)
+    assert "column 's' is not in the file" in output and "line 3 repeats" in output
+    assert rows(engine, f"{model}_k") == []
+    load(engine, f"{model}_k", content, "--accept", "repeated-keys")
+    assert sorted(row[2] for row in rows(engine, f"{model}_k")) == ["four", "three", "two"]
+
+
+def test_a_key_is_repeated_after_a_million_rows(engine):
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql("CREATE TABLE d.long_keys (k INT NOT NULL) PRIMARY KEY (k)")
+    engine.sql("CREATE USER loader")
+    engine.sql("GRANT INSERT ON d.long_keys TO loader")
+    content = "k\n" + "".join(f"{k}\n" for k in range(1_100_000)) + "7\n"
+    options = "--user", "loader", "--http-port", engine.http_port, "--totals", "keep"
+    assert "line 1100002 repeats the key of line 9" in load(engine, "long_keys", content, *options, status=1)
+    assert rows(engine, "long_keys") == []
+
+
+def test_types_cannot_change_an_existing_column(engine):
+    for k in 1, 2:
+        load(engine, "declared", f"k,v\n{k},7\n", "--types", "v=DECIMAL(18,2)")
+    assert "--types cannot make it STRING" in load(engine, "declared", "k,v\n3,7\n", "--types", "v=STRING", status=1)
 
 
 @pytest.mark.parametrize(("first", "second"), [

@@ -39,7 +39,7 @@ def test_totals_by_period_or_in_text_stop(content, totals):
     "rating,net|Good,10.25|Poor,77.10|Average,31.40", "k,net,memo|Sales,910.50,|of which abroad,,300.10|Fees,4.10,",
     "code,name,parent|HQ,Head,none|EU,Europe,HQ|100,Sales,EU|200,Ops,EU|300,IT,EU"])
 def test_plain_lists_load(content):
-    assert preview(content)[0] == 0
+    assert preview(content, *["--strings", "net"] * (" Dr" in content))[0] == 0
 
 
 def test_multiples_of_prices_are_no_totals():
@@ -97,14 +97,22 @@ def test_rows_that_restate_others_stop(content, rows):
 
 @pytest.mark.parametrize(("content", "options", "message"), [
     ("k,fee|a,2004.10|b,2031.5", "", "`fee` DECIMAL"), ("k,fp|a,2004.10|b,2004.1", "", "`fp` STRING"),
-    ('k,net|a,"4,10,250"|b,7', "", "specify --decimal point"), ('k,net|a,"4,10,250"|b,7', "--decimal point", "`net` BIGINT"),
+    ('k,net|a,"4,10,250"|b,7', "--decimal point", "`net` BIGINT"),
     ("k,net|Total,75.25|of which a,30.10|of which b,45.15", "--totals skip", "skipping 1 "),
     ("k,net|a,800.10|b,111.25|Total funds,911.35|c,45.15|d,210.03|e,656.17|Total assets,911.35", "--totals skip", "skipping 2 "),
-    ("k,plan,actual,tier|a,101,202,2|b,310,420,2|Total,411,622,1", "--totals skip", "skipping 1 "),
+    ("k,plan,actual,tier|a,101,202,2|b,310,420,2|Total,411,622,1", "--totals force", "skipping 1 "),
     ("k,net|ab,911.35|a,800.10|b,111.25|cd,655.35|c,45.15|d,610.20|TOWN TOTAL,99.00", "--totals force", "skipping 3 ")])
 def test_loads_with(content, options, message):
     status, output = preview(content, *options.split())
     assert not status and message in output
+
+
+@pytest.mark.parametrize(("content", "message"), [
+    ('k,net|a,"4,10,250"|b,7', "specify --decimal point"),
+    ("k,plan,actual,tier|a,101,202,2|b,310,420,2|Total,411,622,1", "specify --totals force")])
+def test_stops_with(content, message):
+    status, output = preview(content, "--totals", "skip")
+    assert status and message in output
 
 
 def test_force_names_every_row():
@@ -124,9 +132,10 @@ def test_omit_beyond_a_long_file_loads_nothing(engine):
     "unit,k,net|20,Head office,844.30|201,East,422.15|202,West,422.15|21,Depot,70.45|22,Lab,9.10",
     "k,net|Ann,911.35|Bob,800.10|Cy,111.25|Di,655.35|Ed,45.15|Flo,610.20",
     "k,net|Ann,911.35|Bob,800.10|Cy,111.25|Di,655.35|Ed,45.15|Flo,610.20|Gus,4.00"])
-def test_an_amount_beside_its_parts_loads_with_a_warning(content):
+def test_an_amount_beside_its_parts_stops(content):
     for options in ([], ["--totals", "skip"]):
-        status, output = preview(content, *options)
+        assert preview(content, *options)[0]
+        status, output = preview(content, *options, "--accept", "rows")
         assert not status and "line 2 is the sum of adjacent rows" in output and "skipping" not in output
     assert "skipping" in preview(content, "--totals", "force")[1]
 
@@ -139,7 +148,7 @@ def test_an_amount_beside_its_parts_loads_with_a_warning(content):
     "day,k,net|2026-01-04,Aral,20.00|2026-01-05,Total,50.00|2026-01-06,Esso,30.00",
     "k,net,litres|Aral,20.15,50|Total,57.10,100|Esso,30.99,50"])
 def test_names_and_memos_restate_nothing(content):
-    assert preview(content)[0] == 0
+    assert preview(content, *["--accept", "rows"] * ("|Total," in content))[0] == 0
 
 
 def test_force_omits_the_rows_that_the_stop_lists():
@@ -160,5 +169,5 @@ def test_force_omits_the_rows_that_the_stop_lists():
 def test_a_stop_names_the_option_for_the_result_of_0_3(content, options, advice, layout, skipped):
     status, output = preview(content, *options.split())
     assert status and advice in output
-    status, output = preview(content, *advice.split())
+    status, output = preview(content, *advice.split(), *["--strings", "column_4"] * (advice == "--header 0"))
     assert (status, skipped_lines(output)) == (0, skipped) and layout in output

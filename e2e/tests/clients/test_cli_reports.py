@@ -67,8 +67,8 @@ def test_a_total_that_agrees_in_part_stops(engine, content):
     assert "cannot reconcile" in load(engine, content, *SKIP, status=1)
 
 
-def test_text_among_amounts_only_warns_without_totals(engine):
-    assert "sum() can miss" in load(engine, "account,net|A,10.15|B,unknown|C,20.30", *SKIP)
+def test_text_among_amounts_stops(engine):
+    assert "sum() can miss" in load(engine, "account,net|A,10.15|B,unknown|C,20.30", *SKIP, status=1)
 
 
 def test_a_heading_ends_at_the_next(engine):
@@ -131,13 +131,13 @@ def test_the_control_total_of_doubles_is_exact(engine):
 
 
 def test_amounts_do_not_become_text_silently(engine):
-    assert "Warning: column 'net' is a string" in load(engine, "k,net|a,12.50 CR|b,3.10 DR")
+    assert "column 'net' would be a string" in load(engine, "k,net|a,12.50 CR|b,3.10 DR", status=1)
     table, later = next(NAMES), 'k,day,late|b,20260214,"1,200.50"'
     load(engine, "k,day,late|a,1,", table=table)
     assert "--widen to change it to DECIMAL" in load(engine, later, table=table, status=1)
     load(engine, later, "--widen", table=table)
     assert engine.sql(f"SELECT max(day), sum(late) FROM {table}") == ((20260214, Decimal("1200.50")),)
-    assert "stored as text" in load(engine, 'k,day,late|"1,200.50",1,1', table=table)
+    assert "stored as text" in load(engine, 'k,day,late|"1,200.50",1,1', table=table, status=1)
 
 
 @pytest.mark.parametrize(("kind", "first"), [("VARCHAR(20)", "NULL"), ("STRING", "'3.10'")])
@@ -146,13 +146,14 @@ def test_a_column_that_is_meant_for_text_takes_amounts(engine, kind, first):
     engine.sql("CREATE DATABASE IF NOT EXISTS d")
     engine.sql(f"CREATE TABLE {table} (k INT, net {kind})")
     engine.sql(f"INSERT INTO {table} VALUES (1, {first})")
-    assert "stored as text" in load(engine, 'k,net|2,"1,200.50"', table=table)
+    assert "stored as text" in load(engine, 'k,net|2,"1,200.50"', table=table, status=1)
+    load(engine, 'k,net|2,"1,200.50"', "--strings", "net", table=table)
     assert engine.sql(f"SELECT net FROM {table} WHERE k = 2") == (("1,200.50",),)
 
 
 @pytest.mark.parametrize("text", ["000012345", "12.5 CR", "R12.50", "1." + "3" * 39])
-def test_unusual_amounts_get_a_warning(engine, text):
-    assert "Warning: column 'amount' is a string" in load(engine, f"k,amount|a,{text}")
+def test_unusual_amounts_stop(engine, text):
+    assert "column 'amount' would be a string" in load(engine, f"k,amount|a,{text}", status=1)
 
 
 @pytest.mark.parametrize("content", [
@@ -199,7 +200,7 @@ def test_identifiers_are_not_reconciled(engine, content):
 def test_an_empty_column_takes_text_with_numbers(engine):
     table = next(NAMES)
     load(engine, "k,size|1,", table=table)
-    load(engine, "k,size|2,0.75 l", table=table)
+    load(engine, "k,size|2,0.75 l", "--strings", "size", table=table)
     assert engine.sql(f"SELECT max(size) FROM {table}") == (("0.75 l",),)
 
 
@@ -210,8 +211,8 @@ def test_the_footer_of_a_statement_is_no_payment(engine, footer):
 
 
 @pytest.mark.parametrize(("content", "status", "message"), [
-    ("k,Amount INR|a,000012345", 0, "is a string"), ("k,debit|a,012.50", 0, "is a string"), ("k,credit|a,000012345", 0, "is a string"),
-    ("k,Amount (USD)|a,012.50", 0, "` DECIMAL"), ("k,amount|A,-10.15|B,20.30|Closing balance,1010.25", 0, "is a closing balance"),
+    ("k,Amount INR|a,000012345", 1, "be a string"), ("k,debit|a,012.50", 1, "be a string"), ("k,credit|a,000012345", 1, "be a string"),
+    ("k,Amount (USD)|a,012.50", 0, "` DECIMAL"), ("k,amount|A,-10.15|B,20.30|Closing balance,1010.25", 1, "is a closing balance"),
     ("k,Debit EUR,Credit EUR|A,1.25,9.10|B,2.51,5.15|Total,3.76,5.15", 1, "cannot reconcile"),
     ("k,net|A,10.15|B,20.30|ИТОГО,47.56", 1, "cannot reconcile"),
     ("k,net|A,10.15|B,-20.30|C,7.11|D,-1.11|Total credits,17.26|Total debits,-25.41", 1, "cannot reconcile"),
@@ -226,7 +227,8 @@ def test_no_sum_is_wrong_silently(engine, content, status, message):
     "Shell,100.10|Total,95.20|BP,70.35", "Total,55.20|Shell,100.10|BP,70.35", "Revenue,1000.50|Churn,1.10|Total revenue growth,5.20",
     "Shell,100.10|Subtotal Software,95.20|BP,70.35", "Subtotal Software,9.20|BP,70.35", "Shell,100.10|BP,70.35|Subtotal Software,9.20"])
 def test_a_name_alone_makes_no_total(engine, rows, options):
-    output = load(engine, "name,amount|" + rows, *options)
+    assert "counts as data" in load(engine, "name,amount|" + rows, *options, status=1)
+    output = load(engine, "name,amount|" + rows, *options, "--accept", "rows")
     assert "counts as data" in output and "skipping" not in output
 
 
@@ -238,7 +240,7 @@ def test_a_total_near_its_sum_is_no_name(engine, rows):
 @pytest.mark.parametrize("rows", ["Shell,100.10|BP,70.35|{},{}|Esso,9.10", "{},{}|Shell,100.10|BP,70.35"])
 @pytest.mark.parametrize("vendor", ["Total", "Subtotal Software"])
 def test_a_vendor_may_be_near_the_sum_of_the_others(engine, rows, vendor):
-    assert "counts as data" in load(engine, "name,amount|" + rows.format(vendor, "165.20"))
+    assert "counts as data" in load(engine, "name,amount|" + rows.format(vendor, "165.20"), status=1)
     assert "--totals skip" in load(engine, "name,amount|" + rows.format(vendor, "170.45"), status=1)
 
 
@@ -254,13 +256,13 @@ def test_existing_columns_keep_lists_and_json_numbers(engine, floors):
     engine.sql(f"CREATE TABLE {table} (k INT, floors STRING, `date` JSON)")
     engine.sql(f"INSERT INTO {table} (k, floors) VALUES (1, '3'), (2, NULL)")
     assert "would miss" in load(engine, 'k,floors|3,"10,12"|4,"1.200,50"', table=table, status=1)
-    load(engine, f'k,floors,date|3,"{floors}",20260114', table=table)
+    load(engine, f'k,floors,date|3,"{floors}",20260114', "--strings", "floors", table=table)
     assert engine.sql(f"SELECT floors, `date` FROM {table} WHERE k = 3") == ((floors, "20260114"),)
 
 
-@pytest.mark.parametrize(("text", "warns"), [("1 200 Kč", True), ("Rs. 300", True), ("300 DR", True), ("1200 Bank", False)])
-def test_a_debit_is_an_amount_or_an_account(engine, text, warns):
-    assert ("Warning: column 'debit' is a string" in load(engine, f"k,debit|a,{text}")) == warns
+@pytest.mark.parametrize(("text", "stops"), [("1 200 Kč", True), ("Rs. 300", True), ("300 DR", True), ("1200 Bank", False)])
+def test_a_debit_is_an_amount_or_an_account(engine, text, stops):
+    assert ("column 'debit' would be a string" in load(engine, f"k,debit|a,{text}", status=int(stops))) == stops
 
 
 def test_every_column_of_a_balance_is_checked(engine):

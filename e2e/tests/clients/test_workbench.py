@@ -178,7 +178,7 @@ def test_external_catalogs(page):
 
 def test_import(engine, page, tmp_path):
     def select(content):
-        (tmp_path / "Returns 2025.csv").write_bytes(content.encode("cp1252"))
+        (tmp_path / "Returns 2025.csv").write_bytes(content.encode())
         field = page.call("Runtime.evaluate", expression="$('import-file')")["result"]["objectId"]
         page.call("DOM.setFileInputFiles", files=[str(tmp_path / "Returns 2025.csv")], objectId=field)
         page.click("button", "Import")

@@ -25,7 +25,7 @@ sql -e "CREATE TABLE shop.lake (day DATE, price DECIMAL(10,2)) PROPERTIES ('stor
 sql -e "INSERT INTO shop.lake SELECT day, price FROM shop.sales"
 sql -N -e "SELECT concat('lake: ', max(day), ' ', sum(price)) FROM shop.lake"
 printf 'Export\r\ncity;amount\r\nK\366ln;1.204,50\r\nK\366ln;0,25\r\n' >export.csv
-roost load export.csv shop.export
+roost load --encoding windows-1252 export.csv shop.export
 roost sql --format csv -e "SELECT city, sum(amount) FROM shop.export GROUP BY city"
 dpkg -L roost | grep man1/
 roost local --stop "my data"

@@ -5,7 +5,7 @@ JOB = r"""
 roost local "my data"
 trap 'roost local --stop "my data"' EXIT
 printf 'city;amount;at\r\nK\366ln;1.204,50;2026-07-01 12:00:00\r\nK\366ln;-0,25;2026-01-01 12:00:00\r\n' >export.csv
-roost load export.csv shop.sales
+roost load --encoding windows-1252 export.csv shop.sales
 roost sql -e "CREATE TABLE shop.shared PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS SELECT * FROM shop.sales"
 roost local --stop "my data"
 roost local "my data"

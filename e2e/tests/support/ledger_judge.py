@@ -26,11 +26,11 @@ def is_right(report: Report, output: str) -> bool:
             and "is a string" not in output)
 
 
-def judge(program: Path, report: Report) -> tuple[str, list[str]]:
+def judge(program: Path, report: Report, *given: str) -> tuple[str, list[str]]:
     """The outcome, and the options that led to it. A file is "refused" if it is said not to add up, or if no advice helps."""
     options: list[str] = []
     for _ in range(3):
-        status, output = dry_run(program, report.text(), options)
+        status, output = dry_run(program, report.text(), [*given, *options])
         if not status:
             return ("wrong" if not is_right(report, output) else "remedied" if options else "right"), options
         advice = ADVICE.search(output)

@@ -1,0 +1,18 @@
+/* Finds repeated keys among the converted rows of a job's text files and workbooks. Thread: that of the job. */
+#ifndef ROOST_ENGINE_IMPORT_KEYS_H
+#define ROOST_ENGINE_IMPORT_KEYS_H
+
+#include "engine/import/import_priv.h"
+
+/* Sets im->keyed for an existing table. */
+int import_read_table_model(struct import *im, struct err *err);
+
+/* Returns NULL if the job needs no check. The columns of im must not change until the result is freed. */
+struct import_keys *import_keys_new(struct import *im);
+void import_keys_free(struct import_keys *k);
+DEFINE_CLEANUP(struct import_keys, import_keys_free)
+void import_keys_add(struct import_keys *k, const struct import_rows *r, int64_t line);
+/* Follows the last row, and adds a problem if a key is repeated. */
+void import_keys_check(struct import_keys *k);
+
+#endif
