@@ -98,7 +98,7 @@ VARIANTS = {
         "lake/parquet_decoder": r"first_and_later_answers\w+\[(?!indexed)",
         "lake/parquet_writers": r"filters_find\w+\[\d+-(pyarrow|pandas|duckdb)",
         "security/policy_forms": r"forms\[(?!INT) conversions\[(?!DATE-STRING)",
-        "security/policy_histories": r"histories\[(?![01]\]) at_feature_level_18",
+        "security/policy_histories": r"histories\[(?![01]\])",
         "security/policy_judge": r"statements\[(?![034]\])",
         "load/connector_read": "a_scan_waits",
         "load/routine_load": "oauth_tokens msk_iam an_offline_partition each_message_is_loaded_once a_recreated_topic avro_values "
@@ -113,7 +113,6 @@ VARIANTS = {
         "sql/queries": "golden_cases_by_any_strategy",
         "sql/random_queries": r"generated_queries\[[124] correlated_membership\[[124]",
         "sql/round_trip": r"round_trip\[(?!DUPLICATE-local|PRIMARY-shared)",
-        "sql/value_judge": r"expressions\[14",
         "storage/buckets": r"objects_of_the_previous_level small_and_large_writes\w+\[(?!PRIMARY-2) buckets_are_compacted",
         "storage/compaction": "the_fe_stops_during",
         "storage/formats": rf"engine_data\[(?!1-log|{RECENT}-snapshot)",

@@ -13,7 +13,6 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import pymysql
 import pytest
 import requests
 
@@ -223,18 +222,3 @@ def test_ledger(engine):
     assert not [error for error in ledger.rejected if "read without" in error and "AssertionError" in error]
     assert failed < (done + failed) / 100
     ledger.read(0)
-
-
-def test_a_commit_during_a_slow_truncate_brings_no_row_back_at_level_12():
-    with Ailing(fes=1, be=1, fe_conf="roost_feature_level_hold = 12") as e, e.connect() as connection, ThreadPoolExecutor() as pool:
-        e.sql("CREATE DATABASE d")
-        e.sql("CREATE TABLE d.t (k INT NOT NULL, v INT) PRIMARY KEY (k) DISTRIBUTED BY HASH(k) BUCKETS 1")
-        for statement in "INSERT INTO d.t VALUES (1, 1)", "BEGIN", "UPDATE d.t SET v = 2":
-            connection.query(statement)
-        with e.slow("fe"):
-            truncate = pool.submit(e.sql, "TRUNCATE TABLE d.t")
-            time.sleep(0.4)
-            with contextlib.suppress(pymysql.OperationalError):
-                connection.query("COMMIT")
-            truncate.result()
-        assert e.sql("SELECT * FROM d.t") == ()

@@ -4,10 +4,9 @@ import contextlib
 import itertools
 import json
 import re
+import shutil
 import signal
 import threading
-import time
-from concurrent.futures import ThreadPoolExecutor
 
 import boto3
 import pymysql
@@ -16,26 +15,18 @@ import pytest
 from disk_fixture import s3_access
 from engine_fixture import BUILD, PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, SOAK, call
-from freezing import freeze
 from ha_fixture import Replicated
-from issuer_fixture import Issuer
-from releases import release
+from releases import Switchable, release
 from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
-LEVELS = {PREVIOUS_RELEASE: PREVIOUS_LEVEL, "1a3cc7bb": 17, "8a75aafb": 15, "375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
 HOLD = "roost_feature_level_hold"
 TABLES = {"log": "(k INT, v INT) DUPLICATE KEY (k)", "keyed": "(k INT NOT NULL, v INT) PRIMARY KEY (k)"}
 
 
-class Mixed(Replicated):
-    """Each process starts from the programs in `build`."""
-
+class Mixed(Switchable, Replicated):
     def __init__(self, build, **options):
         super().__init__(**options)
         self.build = build
-
-    def start(self, name, *argv):
-        return super().start(name, *(self.build / a.name if getattr(a, "parent", None) == BUILD else a for a in argv))
 
     def switch(self, name, build):
         self.build = build
@@ -91,13 +82,13 @@ def writing(e):
     print(f"\n{sum(map(len, writer.acknowledged.values()))} acknowledged rows, none lost")
 
 
-def assert_refused(e, name, old, message="Is a directory"):
+def assert_refused(e, name, old):
     e.kill(name, signal.SIGINT)
     before = e.files(name)
     e.build = old
     e.back(name)
     process = e.processes.pop(name)
-    assert process.popen.wait(PATIENCE) != 0 and message in process.tail(3)
+    assert process.popen.wait(PATIENCE) != 0 and "use a newer release" in process.tail(3)
     assert e.files(name) == before
     e.build = BUILD
     e.back(name)
@@ -105,11 +96,9 @@ def assert_refused(e, name, old, message="Is a directory"):
     e.wait_alive()
 
 
-@pytest.mark.parametrize(("commit", "nodes"), [
-    (PREVIOUS_RELEASE, 1), *(pytest.param(commit, 1, marks=pytest.mark.long("faults")) for commit in ("8a75aafb", "a60edcb6")),
-    *(pytest.param(commit, 3, marks=pytest.mark.soak) for commit in LEVELS)])
-def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
-    old, level = release(commit), LEVELS[commit]
+@pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.long("faults"))])
+def test_each_step_can_be_rolled_back_until_the_level_rises(nodes):
+    old, level = release(PREVIOUS_RELEASE), PREVIOUS_LEVEL
     with Mixed(old, fes=nodes, be=nodes, fe_conf=f"{HOLD} = {level}") as e, writing(e) as writer:
         order = [*(f"be{i}" for i in range(nodes)), *(e.name(i) for i in reversed(range(nodes)))]
         for name in order:
@@ -119,190 +108,99 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
         rises = level < 21
         assert e.level() == (level, "HELD" if rises else "CURRENT")
         assert f"roost_fe_feature_level_held {rises:d}" in call(e.http_port, "GET", "/metrics")[2]
-        if level == 11:
-            with pytest.raises(pymysql.MySQLError, match="feature level 12"):
-                e.sql("ALTER DATABASE d RENAME other")
         for name, build in [*((name, old) for name in reversed(order)), *((name, BUILD) for name in order)]:
             e.switch(name, build)
             writer.check()
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
         e.wait("the level rises", lambda: e.level() == (21, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
         for name in ("fe", "be0") if rises else ():
-            assert_refused(e, name, old, "use a newer release" if level > 12 else "Is a directory")
+            assert_refused(e, name, old)
             writer.check()
 
 
 @pytest.mark.long("faults")
-def test_directory_features_wait_for_level_20():
-    provider = ("CREATE GROUP PROVIDER {} PROPERTIES ('type' = 'ldap', 'ldap_bind_base_dn' = 'dc=example', "
-                "'ldap_group_filter' = '(cn=*)', 'ldap_conn_url' = {})").format
-    newer = ["GRANT IMPERSONATE ON EXTERNAL GROUP finance TO ann", provider("two", "'ldap://127.0.0.1,ldap://127.0.0.2'"),
-             provider("nested", "'ldap://127.0.0.1', 'roost_nested_groups' = 'true'")]
-    with Mixed(release(PREVIOUS_RELEASE), fes=3, be=0) as e, Issuer() as issuer:
-        def admits(sub, fe):
-            bearer = {"Authorization": "Bearer " + issuer.keys[0].token(sub, name="ann")}
-            return call(e.fe_ports[fe][0], "GET", "/api/roost/ui", headers=bearer)[0] == 200
-
-        e.sql(f"CREATE USER ann IDENTIFIED WITH authentication_jwt AS '{json.dumps({'jwks_url': issuer.url, 'principal_field': 'name'})}'")
-        for fe in 2, 1:
-            e.switch(e.name(fe), BUILD)
-            assert all(admits(f"person {i}", i) for i in range(3))
-            for statement in newer:
-                with pytest.raises(pymysql.MySQLError, match="feature level 20"):
-                    e.sql(statement, fe=fe)
-        e.switch("fe", BUILD)
-        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
-        for statement in newer:
-            e.sql(statement, fe=0)
-        assert [admits(sub, 0) for sub in ("first", "second", "first")] == [True, False, True]
-
-
-@pytest.mark.long("faults")
-def test_the_policies_of_level_18_are_migrated():
-    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1, fe_conf=f"{HOLD} = 18") as e:
-        for statement in ("CREATE DATABASE d", "CREATE USER mia DEFAULT ROLE db_admin", "CREATE TABLE d.rights AS SELECT 1 k",
-                          "CREATE ROW ACCESS POLICY d.p AS (k INT) RETURNS BOOLEAN -> k IN (SELECT k FROM rights) AND k < 2",
-                          *(f"CREATE TABLE d.{name} (k INT) WITH ROW ACCESS POLICY d.p" for name in ("kept", "dropped", "lost")),
-                          "DROP TABLE d.dropped", "DROP TABLE d.lost", "CREATE TABLE d.lost (k INT)"):
-            e.sql(statement)
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
-        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
-        e.sql("CREATE TABLE d.dropped AS SELECT 1 k UNION ALL SELECT 2")
-        e.restart("fe")
-        assert e.sql("SELECT k FROM d.dropped", user="mia") == ((1,),)
-        assert sorted(e.sql("SELECT ref_object_name, ref_object_type FROM information_schema.policy_references")) == [
-            ("dropped", "RECYCLE BIN"), ("dropped", "TABLE"), ("kept", "TABLE"), ("lost", "RECYCLE BIN")]
-        e.sql("ALTER TABLE d.rights RENAME COLUMN k TO renamed")
-        with pytest.raises(pymysql.MySQLError, match="Unknown column"):
-            e.sql("SELECT k FROM d.kept", user="mia")
-
-
-@pytest.mark.long("faults")
 def test_the_level_waits_for_every_worker_and_then_rejects_older_ones():
-    with Mixed(release("a60edcb6"), fes=1, be=1) as e:
+    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1) as e:
         e.switch("fe", BUILD)
-        assert e.sql("SHOW PROC '/feature_level'") == ((12, 21, "WAITING", f"BE {e.addresses['be0']}"),)
+        assert e.sql("SHOW PROC '/feature_level'") == ((20, 21, "WAITING", f"BE {e.addresses['be0']}"),)
         e.switch("be0", BUILD)
         e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
-        e.build = release("a60edcb6")
+        e.build = release(PREVIOUS_RELEASE)
         e.start_worker("cn", "cn0")
-        e.wait("it is rejected", lambda: "feature level 12" in e.nodes("cn")[0]["ErrMsg"])
+        e.wait("it is rejected", lambda: "feature level 20" in e.nodes("cn")[0]["ErrMsg"])
         assert e.alive("cn") == 0
 
 
+def below_level_20(**options):
+    """0.4.7 is the last release that a hold keeps there."""
+    return Mixed(release("4680f27a"), fe_conf=f"{HOLD} = 19", **options)
+
+
+def remove_hold(e):
+    for conf in e.folder.glob("fe*.conf"):
+        conf.write_text(conf.read_text().replace(f"{HOLD} = 19", ""))
+    e.fe_conf = e.fe_conf.replace(f"{HOLD} = 19", "")
+
+
+def names_both_ways(message):
+    return "upgrade to 0.4.7" in message and "stop all nodes" in message
+
+
+def refusal_of(e, name):
+    """Starts a stopped FE from today's programs, which must exit."""
+    old, e.build = e.build, BUILD
+    e.back(name)
+    e.build, process = old, e.processes.pop(name)
+    assert process.popen.wait(PATIENCE) != 0 and names_both_ways(process.tail(3))
+    return process.tail(3)
+
+
+def test_new_nodes_refuse_a_running_cluster_below_level_20():
+    with below_level_20(fes=2, be=1) as e, writing(e) as writer:
+        old = e.build
+        e.kill("be0", signal.SIGINT)
+        e.build = BUILD
+        e.back("be0")
+        e.wait("it refuses", lambda: names_both_ways(e.nodes("be")[0]["ErrMsg"]))
+        e.switch("be0", old)
+        e.kill("fe1", signal.SIGINT)
+        e.fe_conf = e.fe_conf.replace(f"{HOLD} = 19", "")
+        assert "another FE" in refusal_of(e, "fe1")
+        e.back("fe1")
+        e.wait_together()
+        writer.check()
+        assert e.level()[0] == 19
+
+
+def test_a_hold_below_level_20_is_refused():
+    with below_level_20(fes=1, be=0) as e:
+        e.kill("fe", signal.SIGINT)
+        assert HOLD in refusal_of(e, "fe")
+        e.back("fe")
+        assert e.wait("it is back", e.level) == (19, "HELD")
+        e.kill("fe", signal.SIGINT)
+        shutil.rmtree(e.folder / "meta")
+        assert HOLD in refusal_of(e, "fe")
+
+
+def test_a_stopped_cluster_below_level_20_is_upgraded_although_a_worker_is_lost():
+    with below_level_20(fes=3, be=1, cn=1) as e, writing(e) as writer:
+        e.kill("cn0")
+        e.want["cn"] = 0
+        remove_hold(e)
+        e.upgrade_stopped()
+        writer.check()
+        assert e.level() == (20, "WAITING")
+
+
 @pytest.mark.long("faults")
-def test_a_transaction_on_a_new_follower_loses_no_upsert_under_an_old_leader():
-    def commit(connection):
-        try:
-            connection.query("COMMIT")
-        except pymysql.MySQLError as error:
-            return error.args[0]
-        return 0
-
-    with Mixed(release("a60edcb6"), fes=1, be=1) as e, ThreadPoolExecutor() as pool:
-        e.sql("CREATE DATABASE d")
-        e.sql("CREATE TABLE d.t (k INT NOT NULL, changed INT, loaded INT) PRIMARY KEY (k) DISTRIBUTED BY HASH(k) BUCKETS 1")
-        e.sql("INSERT INTO d.t VALUES (1, 0, 0)")
-        e.switch("be0", BUILD)
-        e.add_fe(1, "OBSERVER")  # it never leads
-        update, insert = "UPDATE d.t SET changed = changed + 1", "INSERT INTO d.t VALUES (2, 0, 0)"
-        with e.connect(fe=0) as loader, e.connect(fe=1) as updater:
-            for statement in "BEGIN", update, insert:
-                updater.query(statement)
-            for statement in "INSERT INTO d.t VALUES (3, 0, 0)", "BEGIN", "INSERT INTO d.t VALUES (1, 0, 1)":
-                loader.query(statement)
-            # The upsert commits while the follower waits for the BE to compare the transaction's keys with key 3.
-            backend = e.processes["be0"].popen
-            freeze(backend.pid)
-            outcome = pool.submit(commit, updater)
-            time.sleep(1)
-            loaded = commit(loader)
-            backend.send_signal(signal.SIGCONT)
-            assert loaded == 0 and outcome.result() in (0, 1213)
-            assert e.scalar("SELECT loaded FROM d.t WHERE k = 1") == 1
-            for statement in "BEGIN", insert, update:
-                updater.query(statement)
-            assert commit(updater) == 1235
-
-
-@pytest.mark.long("faults")
-def test_a_held_cluster_stores_only_expressions_that_the_previous_release_runs():
-    exact = {"months BIGINT": "date_diff('month', a, b)", "units BIGINT": "date_diff(unit, a, b)",
-             "doc JSON": "json_object('a', s, 'b', json_array(s, date_diff('day', a, b)))", "padded STRING": "lpad(s, 3, '0')"}
-    times = [None, "2023-02-28", "2023-11-30 12:00:00", "2024-01-31", "2024-01-31 12:00:00", "2024-02-28", "2024-02-29 06:00:00"]
-    texts = itertools.cycle([None, "", "42", "null", '{"b": 1.50, "a": [1]}', 'é"\\\n\x01/', "{a", "007", "1e999"])
-    units = [None, "YEAR", "quarters", "week", "hour", "millisecond"]
-    rows = [(*row, next(texts)) for row in itertools.product(units, times, times)]
-    with Mixed(BUILD, fes=1, be=1, fe_conf=f"{HOLD} = 12") as e:
-        e.sql("CREATE DATABASE d")
-        generated = ", ".join(f"{column} AS {expression}" for column, expression in exact.items())
-        with e.connect() as connection, connection.cursor() as cursor:
-            cursor.execute(f"CREATE TABLE d.t (unit VARCHAR(20), a DATETIME, b DATETIME, s STRING, {generated})")
-            assert not connection.show_warnings()
-            cursor.execute("CREATE TABLE d.u (k INT, s STRING) PARTITION BY (coalesce(cardinality(CAST(s AS MAP<INT, INT>)), 0))")
-            for column in "m MAP<INT, INT>", "j ARRAY<JSON>":
-                cursor.execute(f"ALTER TABLE d.u ADD COLUMN {column} AS s")
-                assert "previous release's parsing" in connection.show_warnings()[0][2]
-        e.sql("ALTER TABLE d.u ADD COLUMN day STRING AS jodatime_format(to_tera_date(concat('2024/03/0', k), 'yyyy/mm/dd'), "
-              "'d ''week''')")
-        with pytest.raises(pymysql.MySQLError, match="feature level 13"):
-            e.sql("ALTER TABLE d.t ADD COLUMN weekday STRING AS jodatime_format(a, 'e')")
-        for name in "fe", "be0":
-            e.switch(name, release("a60edcb6"))
-        with e.connect() as connection, connection.cursor() as cursor:
-            cursor.executemany("INSERT INTO d.t VALUES (%s, %s, %s, %s)", rows)
-        with pytest.raises(pymysql.MySQLError, match="does not know the unit"):
-            e.sql("INSERT INTO d.t VALUES ('m', '2024-01-01', '2024-01-02', '')")
-        e.sql("INSERT INTO d.u VALUES (1, '{1=2}'), (2, '{1:2}'), (3, '[1]')")
-        assert e.sql("SELECT m[1], cardinality(j) FROM d.u ORDER BY k") == ((2, None), (None, None), (None, 1))
-        assert e.scalar("SELECT day FROM d.u WHERE k = 2") == "2 week"
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
-        stored = e.sql("SELECT months, units, doc, padded FROM d.t ORDER BY unit, a, b")
-        assert len(stored) == len(rows) and stored == e.sql(f"SELECT {', '.join(exact.values())} FROM d.t ORDER BY unit, a, b")
-        assert e.scalar("SELECT count(*) FROM d.u WHERE coalesce(cardinality(CAST(s AS MAP<INT, INT>)), 0) = 1") == 2
-        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
-        e.sql("ALTER TABLE d.u ADD COLUMN corrected MAP<INT, INT> AS s")
-        assert e.scalar("SELECT corrected[1] FROM d.u WHERE k = 2") == 2
-
-
-def test_stored_time_functions_keep_their_values_when_the_level_rises():
-    exact = ["from_unixtime(k * 9000000, '%Y%m%d %T', 'CST')", "to_datetime(k, 3)", "unix_timestamp(t)",
-             "convert_tz(t, '-03:30', 'Europe/Paris')"]
-    corrected = ["convert_tz(t, 'Europe/Paris', 'UTC')", "str2date(s, '%Y-%m-%d')", "time_format(concat(-k, ':00:00'), '%H')"]
-    with Mixed(BUILD, fes=1, be=1, fe_conf=f"{HOLD} = 14") as e, e.connect(init_command="SET time_zone = '+05:30'") as connection:
-        e.sql("CREATE DATABASE d")
-        e.sql("CREATE TABLE d.t (k INT, t DATETIME, s STRING) PARTITION BY str2date(s, '%Y-%m-%d')")
-        e.sql("CREATE TABLE d.ranges (s STRING) PARTITION BY RANGE (str2date(s, '%Y-%m-%d')) "
-              "(PARTITION old VALUES LESS THAN ('2020-01-01'), PARTITION recent VALUES LESS THAN ('2024-01-01'), "
-              "PARTITION new VALUES LESS THAN ('2030-01-01'))")
-        for i, expression in enumerate(exact + corrected):
-            connection.query(f"ALTER TABLE d.t ADD COLUMN c{i} STRING AS {expression}")
-            assert bool(connection.show_warnings()) == (expression in corrected), expression
-        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
-        e.sql("INSERT INTO d.t VALUES (1, '2024-07-01', '2024-01-02'), (2, '2024-12-01', '2024-01-03')")
-        count = f"SELECT count(*) FROM d.t WHERE {corrected[1]} = '2024-01-02'"
-        assert "1/2" in str(e.sql(f"EXPLAIN {count}"))
-        e.sql("INSERT INTO d.t VALUES (3, '2023-10-29 02:30:00', '24-01-02')")
-        assert e.scalar(count) == 2
-        e.sql("INSERT INTO d.ranges VALUES ('24-01-02'), ('2024-01-02'), ('2021-01-02')")
-        count = f"SELECT count(*) FROM d.ranges WHERE {corrected[1]} >= '2024-01-02'"
-        assert e.scalar(count) == 2 and "2/3" in str(e.sql(f"EXPLAIN {count}"))
-        assert e.scalar(f"SELECT count(*) FROM d.ranges WHERE {corrected[1]} < '2020-01-01'") == 0
-        assert e.sql("SELECT c4, c5 FROM d.t WHERE k = 3") == (("2023-10-29 01:30:00", "0024-01-02"),)
-        same = " AND ".join(f"c{i} = CAST({expression} AS STRING)" for i, expression in enumerate(exact))
-        assert e.sql(f"SELECT count(*) FROM d.t WHERE {same}", init_command="SET time_zone = '+05:30'") == ((3,),)
-
-
-def test_an_expression_without_an_older_form_is_rejected():
-    with Mixed(BUILD, fes=1, be=1, fe_conf=f"{HOLD} = 11") as e:
-        e.sql("CREATE DATABASE d")
-        with pytest.raises(pymysql.MySQLError, match="cannot store this expression"):
-            e.sql("CREATE TABLE d.t (k INT, s STRING, g BOOLEAN AS s LIKE s)")
+def test_a_new_fe_refuses_running_workers_that_lack_level_20():
+    with Mixed(release("1a3cc7bb"), fes=1, be=1) as e, writing(e) as writer:
+        e.kill("fe", signal.SIGINT)
+        assert e.addresses["be0"] in refusal_of(e, "fe")
+        e.back("fe")
+        writer.check()
+        assert e.level() == (17, "CURRENT")
 
 
 @pytest.mark.long("faults")
@@ -319,8 +217,7 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
         was_null = "to_tera_date(s, 'yyyy-mm')"
         e.sql(f"CREATE TABLE d.nulls (k INT, s VARCHAR(20)) PARTITION BY ({was_null})")
         e.sql("INSERT INTO d.nulls VALUES (1, '2024-02')")
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         assert e.sql(f"SELECT k FROM d.t0 WHERE {corrected} = 1") == ((1,),)
         assert e.sql(f"SELECT k FROM d.nulls WHERE {was_null} IS NULL") == ()
         e.sql(f"ALTER TABLE d.nulls DROP PARTITIONS WHERE {was_null} IS NULL")
@@ -349,8 +246,7 @@ def test_partition_expressions_with_date_arithmetic_prune_after_an_upgrade():
     with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
         create("old")
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         create("new")
         for prefix, (i, expression) in itertools.product(("old", "new"), enumerate(expressions)):
             query = f"SELECT k FROM d.{prefix}{i} WHERE {expression} = 1"
@@ -376,8 +272,7 @@ def test_definitions_with_corrected_expressions_work_after_an_upgrade():
         e.sql(f"CREATE TABLE d.g (a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), {gross})")
         e.sql("CREATE MATERIALIZED VIEW d.due REFRESH MANUAL AS WITH RECURSIVE r (n, day) AS (SELECT 1, DATE '2026-01-31' FROM d.g "
               "UNION ALL SELECT n + 1, date_format(day + INTERVAL 1 MONTH, '%Y-%m-01') FROM r WHERE n < 2) SELECT n, day FROM r")
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         for i, field in enumerate(fields):
             query = f"SELECT k FROM d.t{i} WHERE {field} = 8 ORDER BY k"
             assert "partitions=2/3" in str(e.sql(f"EXPLAIN {query}")), query
@@ -396,9 +291,9 @@ def test_a_generated_column_with_date_arithmetic_is_checked_after_an_upgrade():
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.t (k INT, day DATE, g DECIMAL(4, 0) AS if(day < last_day(DATE '2025-03-01'), CAST(k || '0' AS INT), 0))",
               init_command="SET sql_mode = 'PIPES_AS_CONCAT'")
-        for build in e.build, BUILD:
-            for name in "be0", "fe":
-                e.switch(name, build)
+        for upgraded in False, True:
+            if upgraded:
+                e.upgrade_stopped()
             with pytest.raises(pymysql.MySQLError, match="(?i)overflow|out of range"):
                 e.sql("INSERT INTO d.t VALUES (5000, '2025-01-01')", init_command="SET sql_mode = 'ERROR_IF_OVERFLOW'")
 
@@ -414,9 +309,8 @@ def test_materialized_views_with_float_and_wide_columns():
         for name, query in ("total", total), ("part", part), ("of_view", "SELECT coalesce(round(a, 0), a) v FROM d.v"):
             e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
             e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
-        for name in "fe", "be0":
-            e.switch(name, BUILD)
-            assert e.scalar("SELECT coalesce(sum(a), min(r)) FROM d.t") == 36 * 10**15
+        e.upgrade_stopped()
+        assert e.scalar("SELECT coalesce(sum(a), min(r)) FROM d.t") == 36 * 10**15
         e.sql("REFRESH MATERIALIZED VIEW d.total WITH SYNC MODE")
         assert (e.scalar(total), e.scalar(part)) == (36 * 10**15, 123456789)
         e.sql("CREATE OR REPLACE VIEW d.v AS SELECT a FROM d.t WHERE a < 0")
@@ -441,13 +335,12 @@ def test_materialized_views_still_answer_queries_after_an_upgrade(commit):
             e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
             e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
         assert not unused()
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         assert not unused()
 
 
 def check_views_across_releases(e, table, conditions):
-    """Views of `table` (day, k) stay fresh, or lack only the new row, through an upgrade and a rollback."""
+    """Views of `table` (day, k) stay fresh, or lack only the new row, through an upgrade, and a rollback to the previous release."""
     views = {f"m{i}": f"SELECT k, count(*) n FROM {table} WHERE {condition} GROUP BY k" for i, condition in enumerate(conditions)}
 
     def check(state):
@@ -464,9 +357,9 @@ def check_views_across_releases(e, table, conditions):
     for name, query in views.items():
         e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH DEFERRED MANUAL AS {query}")
     refresh()
-    for build in BUILD, e.build, BUILD:
-        for name in "be0", "fe":
-            e.switch(name, build)
+    rolls_back = e.level()[0] == PREVIOUS_LEVEL
+    for build in (BUILD, e.build, BUILD) if rolls_back else (BUILD,):
+        e.upgrade_stopped(build)
         check("")
         e.sql(f"INSERT INTO {table} VALUES ('2025-03-30', 1)")
         check(" and 1 newer rows")
@@ -476,7 +369,7 @@ def check_views_across_releases(e, table, conditions):
 @pytest.mark.long("faults")
 @pytest.mark.parametrize("commit", [PREVIOUS_RELEASE, "1a3cc7bb"])
 def test_materialized_views_with_date_arithmetic_stay_fresh_after_an_upgrade(commit):
-    with Mixed(release(commit), fes=1, be=1, fe_conf=f"{HOLD} = {LEVELS[commit]}") as e:
+    with Mixed(release(commit), fes=1, be=1, fe_conf=f"{HOLD} = {PREVIOUS_LEVEL}") as e:
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.t (day DATE, k INT) PARTITION BY date_trunc('month', day)")
         check_views_across_releases(e, "d.t", ["day < DATE '2025-03-01' + INTERVAL 1 MONTH",
@@ -490,7 +383,7 @@ def test_materialized_views_with_date_arithmetic_stay_fresh_after_an_upgrade(com
 @pytest.mark.long("faults")
 @pytest.mark.parametrize("commit", [PREVIOUS_RELEASE, "1a3cc7bb"])
 def test_materialized_views_over_iceberg_stay_fresh_after_an_upgrade(commit):
-    e = Mixed(release(commit), fes=1, be=1, fe_conf=f"{HOLD} = {LEVELS[commit]}")
+    e = Mixed(release(commit), fes=1, be=1, fe_conf=f"{HOLD} = {PREVIOUS_LEVEL}")
     e.start_s3()
     endpoint = e.fe_conf.split("aws_s3_endpoint = ")[1].split()[0]
     with e:
@@ -525,8 +418,7 @@ def test_a_materialized_view_outlives_a_corrected_result_type():
                      "CREATE MATERIALIZED VIEW d.m REFRESH MANUAL AS "
                      "SELECT k, avg(round(x, 2)) a, if(k = 0, sum(x), avg(x)) b FROM d.t GROUP BY k"):
             e.sql(text)
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         e.sql("INSERT INTO d.t VALUES (1, 1.234)")
         e.sql("REFRESH MATERIALIZED VIEW d.m")
         assert e.sql("SELECT k FROM d.m WHERE a = 1.23 AND b = 1.234") == ((1,),)
@@ -548,20 +440,20 @@ def test_a_cluster_restore_keeps_the_hold(tmp_path):
     (tmp_path / "roost").mkdir()
     bucket = f"roost_bucket_path = {tmp_path}\n"
     conf = bucket + "aws_s3_path = roost\n"
-    options = {"fes": 1, "be": 1, "fe_conf": f"{conf}{HOLD} = 12", "worker_conf": bucket}
+    options = {"fes": 1, "be": 1, "fe_conf": f"{conf}{HOLD} = 20", "worker_conf": bucket}
     repository = "CREATE REPOSITORY r WITH BROKER ON LOCATION 's3://roost/saved'"
     with Mixed(BUILD, **options) as e:
         for statement in "CREATE DATABASE d", repository, "BACKUP CLUSTER SNAPSHOT s TO r":
             e.sql(statement)
     with Mixed(BUILD, **options) as e:
-        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '12')")
+        e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '20')")
         e.fe_conf = conf
         e.kill("fe", signal.SIGINT)
         e.start_fe()
         e.wait_alive()
         for statement in repository, "RESTORE CLUSTER SNAPSHOT s FROM r", "USE d":
             e.sql(statement)
-        assert e.level() == (12, "HELD")
+        assert e.level() == (20, "HELD")
 
 
 @pytest.mark.soak
@@ -571,21 +463,19 @@ def test_segments_return_from_the_quarantine_of_format_11():
         e.sql("CREATE TABLE d.t AS SELECT r.range k FROM range(1000) r")
         e.switch("be0", release("94ea88d"))
         assert list(e.folder.glob("be0/quarantine/*.segment"))
-        for name in ("be0", "fe"):
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         e.wait("all are back", lambda: not list(e.folder.glob("be0/quarantine/*")))
         assert e.scalar("SELECT sum(k) FROM d.t") == 499500
 
 
 @pytest.mark.long("faults")
-def test_bitmaps_and_sketches_survive_upgrade_and_rollback():
-    old, columns = release("a60edcb6"), "(k INT, b BITMAP BITMAP_UNION, h HLL HLL_UNION) AGGREGATE KEY (k)"
-    with Mixed(old, fes=1, be=1, fe_conf=f"{HOLD} = 12") as e:
+def test_bitmaps_and_sketches_survive_an_upgrade():
+    columns = "(k INT, b BITMAP BITMAP_UNION, h HLL HLL_UNION) AGGREGATE KEY (k)"
+    with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
-        for step, (build, nodes) in enumerate([(old, ()), (BUILD, ("be0", "fe")), (old, ("fe", "be0"))]):
-            for node in nodes:
-                e.switch(node, build)
-            e.wait_alive()
+        for step in range(2):
+            if step:
+                e.upgrade_stopped()
             e.sql(f"CREATE TABLE d.t{step} {columns}")
             n = 10 * (step + 1)
             for table in range(step + 1):
@@ -608,7 +498,7 @@ def test_definitions_with_calls_that_standard_sql_now_rejects_keep_working():
                           "CREATE FUNCTION initial_of(s TEXT) RETURNS split_part(s, '', 1)",
                           f"SUBMIT TASK copying SCHEDULE EVERY (INTERVAL 10 SECOND) AS INSERT INTO copied {query}"):
             run(statement)
-        e.switch("fe", BUILD)
+        e.upgrade_stopped()
         run("INSERT INTO t VALUES ('ledger')")
         run("REFRESH MATERIALIZED VIEW m WITH SYNC MODE")
         assert run("SELECT v.initial, m.initial, initial_of(s) FROM v, m, t") == (("l", "l", "l"),)
@@ -644,8 +534,7 @@ def test_materialized_views_on_views_stay_fresh_after_an_upgrade():
         for name, definition in definitions.items():
             e.sql(f"CREATE MATERIALIZED VIEW d.{name} REFRESH DEFERRED MANUAL {definition}")
         assert refresh() == set(definitions)
-        for name in "be0", "fe":
-            e.switch(name, BUILD)
+        e.upgrade_stopped()
         for total, top in (3318, 81), (3419, 101):
             assert refresh() == set()
             for (name, sql), expected in zip(queries.items(), (total, top), strict=True):

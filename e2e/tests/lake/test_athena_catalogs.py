@@ -11,13 +11,11 @@ import urllib.parse
 import urllib.request
 from decimal import Decimal
 
-import pymysql
 import pytest
 
 from aws_double import ACCOUNT, AwsDouble, arn
-from engine_fixture import Engine
 from faults_fixture import S3_USER
-from lake_fixture import Lake, parquet, properties
+from lake_fixture import Lake, parquet
 from store_proxy import StoreProxy
 
 OWNER = {"db": "books", "account": "444455556666", "region": "eu-west-1"}
@@ -514,15 +512,6 @@ def test_lake_formation_replaces_the_catalogs_keys(lake):
     lake.refused("CREATE TABLE governed.d.fresh (n INT)", "existing tables")
     assert lake.traffic.seen
     assert not [r.path for r in lake.traffic.seen if f"Credential={S3_USER}/" in r.headers["Authorization"]]
-
-
-def test_lake_formation_waits_for_the_upgrade():
-    glue = properties({"type": "hive", "hive.metastore.type": "glue", "aws.glue.region": "us-east-1",
-                       "aws.glue.endpoint": "http://127.0.0.1:1"})
-    with Engine(fe_conf="roost_feature_level_hold = 19") as e:
-        e.sql(f"CREATE EXTERNAL CATALOG c PROPERTIES ({glue})")
-        with pytest.raises(pymysql.MySQLError, match="feature level 20"):
-            e.sql("ALTER CATALOG c SET ('aws.lakeformation.enabled' = 'true')")
 
 
 def test_lake_formations_expired_keys_are_renewed(lake, monkeypatch):

@@ -6,10 +6,8 @@ import urllib.request
 
 import pytest
 from lake_fixture import Lake
-from releases import release
 from upsert_table import ACCOUNT, CENTS, Upserts
 
-from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
 FILES = 40
 
@@ -105,14 +103,3 @@ def test_a_new_executor_and_a_new_worker_get_the_descriptions_again(lake):
     lake.back("cn0")
     lake.wait_alive()
     assert [reused(lake, t) for _ in range(3)] == [0, 0, FILES]
-
-
-@pytest.mark.long("faults")
-def test_a_worker_is_replaced_by_an_older_release():
-    with Lake(be=0, cn=1, fe_conf=f"roost_feature_level_hold = {PREVIOUS_LEVEL}") as lake:
-        t, _ = described(lake, "downgraded")
-        lake.kill("cn0")
-        lake.start("cn0", release(PREVIOUS_RELEASE) / "roost-be", "--role", "cn", "--conf", lake.folder / "cn0.conf")
-        lake.unheard.add("cn0")
-        lake.wait_alive()
-        assert reused(lake, t) == 0

@@ -16,11 +16,9 @@ from lake_fixture import Lake, plain
 from pyiceberg.manifest import DataFileContent
 from pyiceberg.transforms import BucketTransform
 from pyiceberg.types import LongType, StringType
-from releases import release
 from store_proxy import StoreProxy
 from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
 
-from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
 FILE_PATH_ID, POS_ID = 2147483546, 2147483545
 ROWS = "VALUES (1, 'a', 10), (2, 'a', 20), (3, 'b', 30), (4, 'b', 40), (5, NULL, 50), (6, NULL, 60)"
@@ -416,18 +414,6 @@ def test_other_format_versions_are_refused(lake, t, version, reason):
     (key,) = (key for key in keys_of(lake, f"folder/d/{t}/") if key.endswith(".metadata.json"))
     lake.put(key, json.dumps(json.load(lake.s3.get_object(Bucket="lake", Key=key)["Body"]) | {"format-version": version}))
     lake.refused(f"DELETE FROM folder.d.{t}", 1235, reason)
-
-
-@pytest.mark.long("faults")
-def test_an_older_worker_is_a_reason_to_refuse():
-    class Mixed(Lake):
-        def start(self, name, *argv):
-            return super().start(name, release(PREVIOUS_RELEASE) / argv[0].name if name == "cn0" else argv[0], *argv[1:])
-
-    with Mixed(be=0, cn=1, fe_conf=f"roost_feature_level_hold = {PREVIOUS_LEVEL}") as lake:
-        create(lake, "mixed")
-        lake.refused("DELETE FROM glue.d.mixed WHERE k = 1", 1235, "complete the upgrade")
-        assert len(rows_of(lake, "mixed")) == 6
 
 
 def test_privileges_and_policies(lake, t):

@@ -18,11 +18,12 @@ from operator_fixture import condition, cr
 from plane_fixture import BIN, Plane
 from process_kubelet import ProcessKubelet
 from releases import release
+from tools.tiers import PREVIOUS_RELEASE
 
 pytestmark = pytest.mark.soak
 
 CONTROLLERS = ("source-controller", "kustomize-controller", "helm-controller")
-OLD_CHART, OLD_ENGINE = "375d6c57", "a60edcb6"
+OLD_CHART, OLD_ENGINE = "375d6c57", PREVIOUS_RELEASE
 NAMESPACE, SYSTEM = "analytics", "roost-system"
 REPOSITORY = {"location": "s3://roost/backups"}
 OFFLINE = 3032

@@ -160,9 +160,8 @@ def test_each_session_has_the_groups_of_its_own_token(engine, issuer):
     assert "group:audit" not in str(engine.sql("SHOW GRANTS FOR eve"))  # which eve's jobs would have
 
 
-@pytest.mark.parametrize("hold", [0, 16])
-def test_groups_never_reach_a_session_without_a_token(issuer, hold):
-    with Faulty(be=0, s3=False, fe_conf=f"{issuer.conf}\nroost_feature_level_hold = {hold}") as e:
+def test_groups_never_reach_a_session_without_a_token(issuer):
+    with Faulty(be=0, s3=False, fe_conf=issuer.conf) as e:
         for statement in "CREATE USER max IDENTIFIED BY 'plum'", "GRANT db_admin TO EXTERNAL GROUP admins":
             e.sql(statement)
         password = {"user": "max", "password": "plum"}
@@ -174,7 +173,7 @@ def test_groups_never_reach_a_session_without_a_token(issuer, hold):
         refused(e, "CREATE DATABASE denied", {"init_command": "EXECUTE AS max WITH NO REVERT"})
         e.sql("ALTER USER max IDENTIFIED BY 'plum'")
         refused(e, "CREATE DATABASE denied", password)
-        assert ("group:admins" in str(e.sql("SHOW GRANTS FOR max"))) == bool(hold)
+        assert "group:admins" not in str(e.sql("SHOW GRANTS FOR max"))
 
 
 @pytest.mark.parametrize("claim", ["iat", "exp"])

@@ -5,7 +5,6 @@ import re
 
 import pymysql
 import pytest
-from engine_fixture import Engine
 from faults_fixture import KINDS, Faulty, call
 from lake_fixture import Lake, properties
 
@@ -230,13 +229,3 @@ def test_listings_do_not_depend_on_hidden_rows(root, user):
     root("REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ANALYZE TABLE t", "ANALYZE TABLE v")
     assert [listing for (who, listing), rows in before.items() if (who(listing) == rows) != (who is user)] == []
     user.fails("SHOW PARTITIONS FROM v", "1142")
-
-
-def test_below_feature_level_18():
-    with Engine(be=1, fe_conf="roost_feature_level_hold = 17") as e:
-        e.sql("CREATE DATABASE d")
-        old = Books(e, "d")
-        assert "POLICY" not in str(old("CREATE USER u", "GRANT ALL ON DATABASE d TO u", "SHOW GRANTS FOR u"))
-        for statement in ("CREATE MASKING POLICY m AS (v INT) RETURNS INT -> 0", "GRANT CREATE MASKING POLICY ON DATABASE d TO u",
-                          "GRANT ALL ON ALL MASKING POLICIES IN ALL DATABASES TO u"):
-            old.fails(statement, "feature level 18")

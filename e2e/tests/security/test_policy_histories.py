@@ -6,7 +6,6 @@ import uuid
 
 import pymysql
 import pytest
-from engine_fixture import Engine
 from lake_fixture import Lake, properties
 from policy_histories import History
 
@@ -298,19 +297,6 @@ def test_listings(pay):
     assert sorted(pay.engine.sql(listing, user=f"{pay.db}audit")) == expected
     assert list(pay.engine.sql(listing, user=pay.db)) == [expected[2]]
     assert pay("SELECT name FROM information_schema.recyclebin_catalogs", user=pay.db) == (("known",),)
-
-
-def test_at_feature_level_18():
-    with Engine(be=1, fe_conf="roost_feature_level_hold = 18") as e:
-        e.sql("CREATE USER mia DEFAULT ROLE db_admin")
-        pay = Payroll(e)
-        pay.protect("staff")
-        pay("ALTER TABLE rights RENAME COLUMN entity TO code")
-        pay.fails("SELECT * FROM staff", "Unknown column")
-        with e.connect(database=pay.db) as link:
-            link.query("DROP TABLE staff")
-            assert "feature level 19" in str(link.show_warnings())
-        assert pay.references("ref_object_type") == [("RECYCLE BIN",)] * 2
 
 
 def test_a_materialized_view_over_a_protected_view(pay):

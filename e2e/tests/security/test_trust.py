@@ -69,7 +69,7 @@ def bodies(engine, path):
     """A body that would do something if it were let through."""
     tablet = pathlib.Path(next(p for p in (engine.folder / "be0/data").rglob("*") if p.is_file()))
     known = {
-        "/rpc/v1/heartbeat": {"cluster_id": 4711, "node_id": 1, "fe": "127.0.0.1:1", "ts": 0},
+        "/rpc/v1/heartbeat": {"cluster_id": 4711, "node_id": 1, "fe": "127.0.0.1:1", "ts": 0, "level": 20},
         "/rpc/v1/tablets/keep": {"tablets": [], "grace_ms": 0},
         "/rpc/v1/node/draining": {"node_id": int(engine.nodes("be")[0]["BackendId"]), "role": "be", "draining": True},
         "/rpc/v1/load/begin": {"db": "d", "table": "t", "label": "forged", "user": "root", "password": "", "bytes": 1,

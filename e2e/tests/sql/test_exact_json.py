@@ -46,19 +46,6 @@ def test_generated_columns(e):
     assert e.sql("SELECT * FROM d.derived ORDER BY k") == tuple((k, DOCUMENT, *EXPRESSIONS.values()) for k in (1, 2, 3))
 
 
-def test_a_generated_column_from_an_earlier_level_is_redefined():
-    with Faulty(be=1, fe_conf="roost_feature_level_hold = 13") as e:
-        column = "g JSON AS json_array(j)"
-        e.sql("CREATE DATABASE d")
-        e.sql(f"CREATE TABLE d.t (k INT, j JSON, {column})")
-        e.sql(f"INSERT INTO d.t VALUES (1, parse_json('{N}'))")
-        assert e.sql("SELECT g FROM d.t") == ((f"[{float(N)}]",),)
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the level rises", lambda: int((e.folder / "be0/roost.lock/level").read_text()) >= 14)
-        e.sql(f"ALTER TABLE d.t MODIFY COLUMN {column}")
-        assert e.sql("SELECT g FROM d.t") == ((f"[{N}]",),)
-
-
 def test_load_expressions(e):
     e.sql(f"CREATE TABLE d.loaded (k INT, {', '.join(f'c{i} JSON' for i in range(len(EXPRESSIONS)))})")
     columns = ", ".join(f"c{i} = {call}" for i, call in enumerate(EXPRESSIONS))

@@ -295,14 +295,11 @@ def test_cached_plans_follow_the_arguments(standard):
 
 def test_definitions_keep_their_meaning():
     report = "SELECT g, variance(n) AS v FROM variance GROUP BY g"
-    with Engine(be=1, fe_conf="roost_feature_level_hold = 17\n") as e:
+    with Engine(be=1) as e:
         e.sql("CREATE DATABASE d")
         default = functools.partial(e.sql, database="d")
         standard = functools.partial(default, sql_mode="STANDARD_SQL")
         standard("CREATE TABLE variance (g INT, n INT)")
-        standard(f"CREATE MATERIALIZED VIEW older REFRESH DEFERRED MANUAL AS {report}")
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the upgrade is finalized", lambda: standard("SELECT left('ab', -1)") == (("a",),))
         for statement in (
                 "INSERT INTO variance (g, n) VALUES (1, 1), (1, 3)", "CREATE INDEX stddev ON variance (n)", f"CREATE VIEW v AS {report}",
                 f"CREATE MATERIALIZED VIEW newer REFRESH DEFERRED MANUAL AS {report}", "CREATE FUNCTION cut(s TEXT) RETURNS left(s, -1)",
@@ -321,11 +318,9 @@ def test_definitions_keep_their_meaning():
         assert standard("SELECT digits FROM stddev WHERE left(s, -1) = 'b'") == (("3",),)
         assert default("SELECT digits, cut(s) FROM stddev WHERE left(s, -1) = '' ORDER BY s") == (("12", "a1"), ("3", "b"))
         default("SET GLOBAL enable_query_cache = TRUE")
-        for view, refresh, value in (("older", standard, 1), ("newer", default, 2)):
-            refresh(f"REFRESH MATERIALIZED VIEW {view} WITH SYNC MODE")
-            assert default(f"SELECT * FROM {view}") == ((1, value),)
-            assert default(report) == ((1, 1),)
-            assert standard(report) == default("SELECT * FROM v") == ((1, 2),)
+        default("REFRESH MATERIALIZED VIEW newer WITH SYNC MODE")
+        assert default(report) == ((1, 1),)
+        assert standard(report) == default("SELECT * FROM v") == default("SELECT * FROM newer") == ((1, 2),)
         for statement in ("ALTER TABLE stddev DROP COLUMN digits", "ALTER TABLE stddev MODIFY COLUMN s SET MASKING POLICY tail",
                           "CREATE USER ann", "GRANT SELECT ON stddev TO ann"):
             default(statement)

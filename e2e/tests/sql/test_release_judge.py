@@ -189,9 +189,7 @@ def test_stored_columns_and_views_keep_their_types():
                         "CREATE VIEW outer_view AS SELECT max(euros) m FROM v", "CREATE TABLE t AS SELECT * FROM v"):
                 cursor.execute(sql)
         before = list(types())
-        e.programs = BUILD
-        e.processes["fe"].stop()
-        e.start_fe()
+        e.upgrade_stopped()
         e.wait("the BE is back", lambda: e.sql("SELECT * FROM d.t"))
         assert list(types()) == before
         assert e.scalar("SELECT typeof(sum(euros)) FROM d.v") == "decimal128(38, 4)"

@@ -1,6 +1,5 @@
 """BITMAP, HLL and PERCENTILE against Python's sets, in tables, loads and views, and in their array form."""
 import base64
-import json
 import random
 import struct
 
@@ -10,9 +9,7 @@ import pytest
 from faults_fixture import KINDS, Faulty
 
 COLUMNS = "(k INT, b BITMAP BITMAP_UNION NOT NULL, h HLL HLL_UNION) AGGREGATE KEY (k) DISTRIBUTED BY HASH (k) BUCKETS 2"
-PARTIAL = "(k INT NOT NULL, v INT, b BITMAP NOT NULL, d BITMAP DEFAULT '[7]', h HLL) PRIMARY KEY (k)"
 TOP = 2 ** 64 - 1
-VIEW = "AS SELECT site, day, bitmap_union(to_bitmap(who)) b, hll_union(hll_hash(who)) h FROM {} GROUP BY site, day"
 
 
 def series(first, last):
@@ -25,25 +22,8 @@ def literal(members):
 
 @pytest.fixture(scope="module")
 def engine():
-    """The tables and views named old… are created at feature level 12."""
-    with Faulty(be=2, cn=1, fe_conf="roost_feature_level_hold = 12") as e:
+    with Faulty(be=2, cn=1) as e:
         e.sql("CREATE DATABASE d")
-        e.sql(f"CREATE TABLE d.old {COLUMNS}")
-        e.sql(f"INSERT INTO d.old SELECT 1, to_bitmap(x), hll_hash(x) FROM {series(1, 50)}")
-        e.sql(f"CREATE TABLE d.old_partial {PARTIAL}")
-        e.sql("CREATE TABLE d.old_visits (site INT, day INT, who BIGINT)")
-        e.sql("CREATE MATERIALIZED VIEW d.old_view REFRESH MANUAL " + VIEW.format("d.old_visits"))
-        e.sql("CREATE TABLE d.old_generated (k INT, a ARRAY<INT>, g BOOLEAN AS any_match(x -> x > 1, a))")
-        e.sql("INSERT INTO d.old_generated VALUES (1, [2]), (2, [0]), (3, [NULL])")
-        assert e.sql("SELECT g FROM d.old_generated ORDER BY k") == ((1,), (0,), (None,))
-        e.sql("CREATE TABLE d.old_sums (k INT, a ARRAY<INT>, g ARRAY<BIGINT> AS array_cum_sum(a))")
-        e.sql("INSERT INTO d.old_sums SELECT 1, array_generate(100)")
-        assert e.sql("SELECT g[100] FROM d.old_sums") == ((5050,),)
-        for columns in ("k INT, p PERCENTILE PERCENTILE_UNION", "k INT, b BITMAP, n BIGINT AS bitmap_count(b)"):
-            with pytest.raises(pymysql.MySQLError, match="feature level 13"):
-                e.sql(f"CREATE TABLE d.early ({columns})")
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the level", lambda: e.rows("SHOW PROC '/feature_level'")[0]["State"] == "CURRENT")
         yield e
 
 
@@ -123,17 +103,6 @@ def test_a_bitmap_serves_as_an_array(sql):
         sql("SELECT bitmap_count(hll_hash(1))")
 
 
-def test_old_and_new_columns_count_a_value_once(engine, sql):
-    sql(f"CREATE TABLE new {COLUMNS}")
-    sql("INSERT INTO new SELECT * FROM old")
-    for table in ("old", "new"):
-        reply = engine.stream_load("d", table, f"1\t50\n1\t{TOP}\n1\t\\N\n".encode(), columns="k, x, b = to_bitmap(x), h = hll_hash(x)")
-        assert reply["NumberLoadedRows"] == 3, reply
-    both = "(SELECT * FROM old UNION ALL SELECT * FROM new) t"
-    assert sql(f"SELECT bitmap_union_count(b), hll_union_agg(h), min(bitmap_max(b)) FROM {both}") == ((51, 51, TOP),)
-    assert json.loads(sql("SELECT hll_hash('a')")[0][0]) == [535041]  # as release a60edcb6 stored it
-
-
 def test_an_imported_hll_merges_with_new_values(sql):
     imported = f"SELECT hll_deserialize(hll_serialize(hll_union(hll_hash(x)))) h FROM {series(1, 100)}"
     assert sql(f"SELECT hll_union_agg(h) FROM ({imported} UNION ALL SELECT hll_hash(x) FROM {series(50, 160)}) t") == ((160,),)
@@ -169,17 +138,6 @@ def test_writes_between_arrays_and_bitmaps(engine, sql):
     assert sql("SELECT b, a FROM mixed ORDER BY k") == (("[1]", "[1]"), ("[2]", None), ("[7,8]", None))
 
 
-@pytest.mark.parametrize("table", ["old_partial", "new_partial"])
-def test_a_partial_update_keeps_sketches(engine, sql, table):
-    sql(f"CREATE TABLE IF NOT EXISTS {table} {PARTIAL}")
-    sql(f"INSERT INTO {table} VALUES (1, 0, to_bitmap(1), DEFAULT, hll_hash(1))")
-    query = f"SELECT v, b, d, hll_serialize(h) FROM {table} ORDER BY k"
-    sketch = sql(query)[0][3]
-    assert engine.stream_load("d", table, b"1\t1\n2\t2\n", columns="k, v", partial_update="true")["Message"] == "OK"
-    sql(f"INSERT INTO {table} (k, v) VALUES (1, 5)")
-    assert sql(query) == ((5, "[1]", "[7]", sketch), (2, "[]", "[7]", None))
-
-
 def test_a_malformed_value_rejects_its_row(engine, sql):
     sql("CREATE TABLE loaded (k INT, b BITMAP)")
     body = b"1\t" + base64.b64encode(b"\2" + PAIR) + b"\n2\tAgE=\n3\t\\N\n"
@@ -188,22 +146,6 @@ def test_a_malformed_value_rejects_its_row(engine, sql):
     assert engine.stream_load("d", "loaded", body, columns=columns, max_filter_ratio="0.5")["NumberFilteredRows"] == 1
     assert engine.stream_load("d", "loaded", b"4\t[8, 5]\n5\t0109000000\n6\t[x]\n", max_filter_ratio="0.5")["NumberFilteredRows"] == 1
     assert sql("SELECT * FROM loaded ORDER BY k") == ((1, "[3,7]"), (3, None), (4, "[5,8]"), (5, "[9]"))
-
-
-@pytest.mark.parametrize("age", ["old", "new"])
-def test_views_answer_distinct_counts(sql, age):
-    if age == "new":
-        sql("CREATE TABLE new_visits LIKE old_visits")
-        sql("CREATE MATERIALIZED VIEW new_view REFRESH MANUAL " + VIEW.format("new_visits"))
-    # A bitmap cannot hold the last batch's negative value.
-    for who, distinct, exact_uses_view in (("x % 50", 50, True), ("x % 70", 70, True), ("-1", 71, False)):
-        sql(f"INSERT INTO {age}_visits SELECT 1, x % 3, {who} FROM {series(1, 500)}")
-        sql(f"REFRESH MATERIALIZED VIEW {age}_view WITH SYNC MODE")
-        sql(f"ANALYZE TABLE {age}_visits")
-        for call, uses_view in (("count(DISTINCT who)", exact_uses_view), ("ndv(who)", True)):
-            query = f"SELECT {call} FROM {age}_visits GROUP BY site"
-            assert sql(query) == ((distinct,),)
-            assert (f"MaterializedView: {age}_view" in str(sql("EXPLAIN " + query))) == uses_view
 
 
 @pytest.mark.parametrize("kind", KINDS)

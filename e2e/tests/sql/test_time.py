@@ -1,25 +1,17 @@
-"""TIME in prepared statements, and during an upgrade."""
-import pathlib
+"""TIME in prepared statements."""
 import struct
 
 import pytest
 from pymysql.constants import COMMAND
 
-import sqllogic
 from engine_fixture import Engine
 
 
 @pytest.fixture(scope="module")
 def engine():
-    with Engine(fe_conf="roost_feature_level_hold = 15") as e:
+    with Engine() as e:
         e.sql("CREATE DATABASE test")
         yield e
-
-
-def test_functions_of_earlier_workers_give_the_same_values(engine):
-    case = pathlib.Path(__file__).with_name("cases") / "expressions/time.test"
-    with engine.connect(database="test", conv={}, autocommit=None) as connection, connection.cursor() as cursor:
-        sqllogic.run(case.name, case.read_text(), cursor, "local")
 
 
 @pytest.mark.parametrize(("text", "cell"), [("-125:06:07", struct.pack("<BBIBBB", 8, 1, 5, 5, 6, 7)),

@@ -277,18 +277,6 @@ def test_a_number_with_a_point_is_a_double_in_athena(engine):
     assert engine.sql("SELECT * FROM d.of_athena") == engine.sql(query, **ATHENA)
 
 
-def test_an_earlier_feature_level_calls_no_new_function():
-    with Engine(fe_conf="roost_feature_level_hold = 19") as e:
-        e.sql("CREATE DATABASE d")
-        e.sql("CREATE TABLE d.t PROPERTIES ('replication_num' = '1') AS SELECT '2026-01-02' s, CAST(1 AS DECIMAL(9, 2)) n")
-        query = "SELECT CAST(s AS date), trim(s), n / 3 FROM d.t"
-        assert e.sql(query, **TRINO) == ((datetime.date(2026, 1, 2), "2026-01-02", decimal.Decimal("0.33")),)
-        e.sql(f"CREATE VIEW d.v AS {query}", **TRINO)
-        assert not re.search("trino_(for|trim)", e.sql("SHOW CREATE VIEW d.v")[0][1])
-        with pytest.raises(pymysql.MySQLError, match="feature level 20"):
-            e.sql("SET sql_dialect = 'athena'")
-
-
 def test_statements_around_queries_and_parameters_of_drivers(engine):
     odd = "a\\' OR 1 -- ;\n\\"
     with engine.connect(database="d", client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS) as connection, connection.cursor() as c:

@@ -185,18 +185,15 @@ PLACES = {Judge.columns: 30, Judge.types: 10, Judge.constants: 12, Judge.derived
 
 
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize(("level", "count"), [(0, EXPRESSIONS), (14, 600)])
-def test_expressions(level, count):
-    """At feature level 14 the kernels give way to the functions of the previous release, whose errors have other texts."""
+def test_expressions():
     faults, judged = [], 0
-    places = {place: weight for place, weight in PLACES.items() if not level or place != Judge.errors}
-    with Engine(be=2, fe_conf=f"roost_feature_level_hold = {level}") as engine:
+    with Engine(be=2) as engine:
         engine.sql("CREATE DATABASE d")
         with engine.connect(database="d", conv={}, autocommit=True) as connection, connection.cursor() as cursor:
-            while judged < count and len(faults) < 100:
-                judge, end = Judge(cursor, f"{SEED}-{judged}"), min(judged + PER_TABLE, count)
+            while judged < EXPRESSIONS and len(faults) < 100:
+                judge, end = Judge(cursor, f"{SEED}-{judged}"), min(judged + PER_TABLE, EXPRESSIONS)
                 while judged < end:
-                    judged += judge.rng.choices([*places], [*places.values()])[0](judge)
+                    judged += judge.rng.choices([*PLACES], [*PLACES.values()])[0](judge)
                 faults += judge.faults
         faults += [line for line in (engine.folder / "fe.log").read_text().splitlines() if "event=type_mismatch" in line]
     assert not faults, f"{len(faults)} faults in {judged} expressions; the shortest:\n" + "\n".join(sorted(faults, key=len)[:12])

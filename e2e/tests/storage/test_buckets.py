@@ -7,6 +7,7 @@ import re
 import pytest
 
 from faults_fixture import Faulty, call, rng, rounds
+from releases import Switchable, release
 
 CNS, LARGE = 3, 40000
 SHARED = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
@@ -203,8 +204,16 @@ def test_one_bucket_with_half_of_the_rows(engine):
     assert engine.ask("SELECT k, sum(v) AS s FROM skewed GROUP BY k HAVING s > 1 ORDER BY k") == [(None, LARGE // 2 + 1), (2, 2)]
 
 
+class Upgraded(Cluster, Switchable):
+    """0.4.7 is the last release that writes objects without buckets."""
+
+    def __init__(self, **options):
+        self.build = release("4680f27a")
+        super().__init__(**options)
+
+
 def test_objects_of_the_previous_level_are_split_although_a_node_is_lost():
-    with Cluster(be=1, cn=5, fe_conf="roost_feature_level_hold = 14") as e:
+    with Upgraded(be=1, cn=5, fe_conf="roost_feature_level_hold = 14") as e:
         e.sql("CREATE DATABASE d")
         models = [Model(e, "keyed", "PRIMARY", 2, True), Model(e, "plain", "DUPLICATE", 4, False)]
         for model in models:
@@ -215,8 +224,8 @@ def test_objects_of_the_previous_level_are_split_although_a_node_is_lost():
             model.check()
             assert e.exchanged(f"SELECT k FROM {model.name} GROUP BY k") >= LARGE / 2
         before = {model.name: e.compactions(model.name) for model in models}
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the level rises", lambda: e.sql("SHOW PROC '/feature_level'")[0][2] == "CURRENT")
+        e.fe_conf = e.fe_conf.replace("roost_feature_level_hold = 14", "")
+        e.upgrade_stopped()
         e.kill("cn1")
         for model in models:
             model.check()

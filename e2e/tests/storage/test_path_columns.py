@@ -168,26 +168,6 @@ def test_zone_maps_skip_row_groups(run):
         assert "16384 by zone maps" in profile, profile
 
 
-def test_fields_wait_for_the_feature_level_and_survive_a_backup():
-    with Faulty(be=1, fe_conf="roost_feature_level_hold = 13") as e:
-        def run(sql):
-            return e.sql(sql, database="d")
-
-        e.sql("CREATE DATABASE d")
-        series(run, "t", 200)
-        query = "SELECT sum(get_json_int(j, 'o.g')) * 2 = count(*), count(DISTINCT json_string(j)) FROM {}.t"
-        assert not has_field(e, "be0", "o.g")
-        assert "j/o/g" not in str(run("EXPLAIN VERBOSE " + query.format("d")))
-        run("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the BE learns the level", lambda: int((e.folder / "be0/roost.lock/level").read_text()) >= 14)
-        run("INSERT INTO t SELECT * FROM t")
-        assert has_field(e, "be0", "o.g")
-        run("CREATE REPOSITORY saved WITH BROKER ON LOCATION 's3://roost/saved'")
-        run("BACKUP SNAPSHOT d.kept TO saved")
-        run("RESTORE SNAPSHOT again.kept FROM saved")
-        assert run(query.format("again")) == run(query.format("d")) == ((1, 200),)
-
-
 def test_paths_into_grouping_keys(run):
     series(run, "grouped", 200)
     assert run("SELECT get_json_int(j->'o', 'g'), count(*) FROM grouped GROUP BY j->'o' ORDER BY 1") == ((0, 100), (1, 100))

@@ -20,21 +20,18 @@ from adbc_driver_flightsql import dbapi
 from pymysql.constants import FIELD_TYPE
 
 from browser_fixture import Browser
-from engine_fixture import BUILD, PATIENCE, REPO, free_ports
-from faults_fixture import Faulty
+from engine_fixture import PATIENCE, REPO, free_ports
+from releases import Switchable
 from files_fixture import Store
 
 KINDS = {FIELD_TYPE.NEWDECIMAL: "decimal", FIELD_TYPE.DOUBLE: "double", FIELD_TYPE.FLOAT: "float",
          **dict.fromkeys([FIELD_TYPE.TINY, FIELD_TYPE.SHORT, FIELD_TYPE.LONG, FIELD_TYPE.LONGLONG], "int")}
 
 
-class Release(Faulty):
+class Release(Switchable):
     def __init__(self, programs: pathlib.Path, s3: bool = False) -> None:
-        self.programs, (self.flight_port,) = programs, free_ports(1)
+        self.build, (self.flight_port,) = programs, free_ports(1)
         super().__init__(s3=s3, fe_conf=f"arrow_flight_port = {self.flight_port}")
-
-    def start(self, name: str, *argv: Any) -> Any:
-        return super().start(name, *(self.programs / a.name if getattr(a, "parent", None) == BUILD else a for a in argv))
 
 
 class Column(NamedTuple):

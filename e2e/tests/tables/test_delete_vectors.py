@@ -176,15 +176,6 @@ def test_an_overwrite_does_not_conflict_with_stored_vectors():
         assert e.sql("SELECT k, v FROM d.t ORDER BY k") == ((3, 3), (10, 0))
 
 
-def test_a_held_cluster_rewrites_files():
-    with Faulty(be=1, s3=False, fe_conf="roost_feature_level_hold = 14") as held:
-        held.sql("CREATE DATABASE d")
-        t = create(held, "held", "local", 100)
-        assert affected(held, f"DELETE FROM {t} WHERE k = 5") == affected(held, f"UPDATE {t} SET v = 0 WHERE k = 6") == 1
-        assert not vector_files(held, t)
-        assert held.sql(f"SELECT count(*), sum(v) FROM {t}") == ((99, 4939),)
-
-
 def compactions(engine, name, what):
     return sum(f"table=d.{name} " in line and what in line for line in engine.processes["fe"].tail(100000).splitlines())
 

@@ -88,19 +88,3 @@ def test_keys_are_found_among_rows_in_another_order(engine, storage):
     engine.sql(f"UPDATE {t} SET account = NULL WHERE id = 2")
     engine.sql(f"DELETE FROM {t} WHERE id = 3")
     assert engine.sql(f"SELECT * FROM {t} WHERE id < 4 ORDER BY id") == ((1, "A1919", 7), (2, None, None))
-
-
-def test_files_of_an_earlier_level_are_sorted_once():
-    with Faulty(be=1, s3=False, fe_conf="roost_feature_level_hold = 15") as e:
-        e.sql("CREATE DATABASE d")
-        for form in ("primary", "primary_ordered"):
-            e.sql(f"CREATE TABLE d.{form} ({FORMS[form][0]}) {FORMS[form][1]} {ONE}")
-            fill(e, f"d.{form}")
-        assert not skipped(e, "d.primary_ordered")
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
-        e.wait("the file is sorted", lambda: skipped(e, "d.primary_ordered") >= ROWS - 2 * GROUP)
-        e.sql("ALTER TABLE d.primary_ordered RENAME COLUMN account TO code")
-        assert not compactions(e, "d.primary")
-        e.sql("ALTER TABLE d.primary ORDER BY (id)")
-        e.wait("a later compaction", lambda: compactions(e, "d.primary"))
-        assert compactions(e, "d.primary_ordered") == 1

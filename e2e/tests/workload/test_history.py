@@ -308,8 +308,8 @@ def test_the_documented_query_and_the_limits():
         assert count(e, "stmt = 'CREATE DATABASE d'") == 1
 
 
-def test_feature_level_and_cluster_restore():
-    with Faulty(be=1, fe_conf="roost_feature_level_hold = 17") as e, Faulty(be=1, s3=False) as empty:
+def test_cluster_restore():
+    with Faulty(be=1) as e, Faulty(be=1, s3=False) as empty:
         make_table(e, "DISTRIBUTED BY HASH(k) BUCKETS 1")
         e.sql("INSERT INTO d.t VALUES (7)")
         for cluster in (e, empty):
@@ -318,8 +318,7 @@ def test_feature_level_and_cluster_restore():
                         f"'aws.s3.secret_key' = '{S3_PASSWORD}', 'aws.s3.endpoint' = '{e.conf('fe')['aws_s3_endpoint']}', "
                         "'aws.s3.enable_path_style_access' = 'true')")
         time.sleep(2)  # two chances to create the table
-        assert [int(cluster.nodes("be")[0]["TabletNum"]) for cluster in (e, empty)] == [1, 0]
-        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
+        assert int(empty.nodes("be")[0]["TabletNum"]) == 0
         store(e)
         e.sql("BACKUP CLUSTER SNAPSHOT everything TO r")
         empty.sql("RESTORE CLUSTER SNAPSHOT everything FROM r")

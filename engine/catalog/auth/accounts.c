@@ -3,7 +3,6 @@
 #include "engine/catalog/auth/integration.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -76,7 +75,7 @@ static int compare_age(const json_t *claims, const json_t *record)
 enum auth_token_age auth_record_token(struct meta *m, const char *user, const json_t *claims)
 {
 	struct err err = ERR_INIT;
-	if (!claims || !meta_level_reached(m, META_LEVEL_15))
+	if (!claims)
 		return AUTH_TOKEN_NEWEST;
 	for (int tries = 0;; tries++) {
 		_cleanup_json_ json_t *last = meta_definition(m, META_TOKEN_TIME, str_of(user));

@@ -4,7 +4,6 @@
 #include "engine/catalog/auth/ldap.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/external.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 
@@ -233,7 +232,7 @@ static const char *objection(enum format format, struct str value)
 	return NULL;
 }
 
-static int check_servers(struct meta *m, const json_t *p, const char *property, struct err *err)
+static int check_servers(const json_t *p, const char *property, struct err *err)
 {
 	_cleanup_json_ json_t *urls = auth_integration_urls(p);
 	bool valid = json_array_size(urls) && json_array_size(urls) <= SERVERS_MAX;
@@ -244,19 +243,11 @@ static int check_servers(struct meta *m, const json_t *p, const char *property, 
 		               "Property '%s' must name 1 to %d servers, as in ldaps://HOST:PORT, "
 		               "separated by commas",
 		               property, SERVERS_MAX);
-	return strpbrk(data_text(p, property), ", ") && !meta_level_reached(m, META_LEVEL_20)
-	               ? err_set(err, SQL_ERR(1235),
-	                         "A list of LDAP servers needs feature level 20; finish the "
-	                         "upgrade first")
-	               : 0;
+	return 0;
 }
 
-static int check_nested(struct meta *m, const json_t *p, struct err *err)
+static int check_nested(const json_t *p, struct err *err)
 {
-	if (json_object_get(p, NESTED) && !meta_level_reached(m, META_LEVEL_20))
-		return err_set(err, SQL_ERR(1235),
-		               "Property '" NESTED
-		               "' needs feature level 20; finish the upgrade first");
 	if (!auth_integration_is_nested(p))
 		return 0;
 	if (strcasecmp(data_text(p, "ldap_group_member_attr"), "memberUid") == 0)
@@ -269,11 +260,11 @@ static int check_nested(struct meta *m, const json_t *p, struct err *err)
 	                         "Property '" NESTED "' requires 'ldap_bind_base_dn'");
 }
 
-static int check_ldap(struct meta *m, const json_t *p, unsigned type, struct err *err)
+static int check_ldap(const json_t *p, unsigned type, struct err *err)
 {
 	const char *prefix = type == USERS ? AUTH_LDAP_USERS : AUTH_LDAP_GROUPS,
 		   *servers = type == USERS ? AUTH_LDAP_USERS "server_host" : "ldap_conn_url";
-	if (check_servers(m, p, servers, err) < 0 || check_nested(m, p, err) < 0)
+	if (check_servers(p, servers, err) < 0 || check_nested(p, err) < 0)
 		return err->code;
 	if (!*auth_integration_text(p, prefix, "bind_base_dn") && !*data_text(p, "ldap_group_dn"))
 		return err_set(err, SQL_ERR(1064), "Property '%sbind_base_dn' is required", prefix);
@@ -307,8 +298,7 @@ static int check_jwt(const json_t *p, struct err *err)
 	               : 0;
 }
 
-int auth_integration_check(struct meta *m, const char *kind, const char *name, json_t *properties,
-                           struct err *err)
+int auth_integration_check(const char *kind, const char *name, json_t *properties, struct err *err)
 {
 	const bool provider = strcmp(kind, META_GROUP_PROVIDER) == 0;
 	const unsigned type = provider                                            ? GROUPS
@@ -338,7 +328,7 @@ int auth_integration_check(struct meta *m, const char *kind, const char *name, j
 			return err_set(err, SQL_ERR(1064), "Property '%.100s' %s",
 			               json_object_iter_key(at), why);
 	}
-	return type == TOKENS ? check_jwt(properties, err) : check_ldap(m, properties, type, err);
+	return type == TOKENS ? check_jwt(properties, err) : check_ldap(properties, type, err);
 }
 
 char *auth_integration_user(struct str name)

@@ -19,8 +19,7 @@ char *auth_chain_text(struct meta *m);
 json_t *auth_chain(struct meta *m);
 
 /* kind: META_INTEGRATION or META_GROUP_PROVIDER. Error 1064 names the invalid property. */
-int auth_integration_check(struct meta *m, const char *kind, const char *name, json_t *properties,
-                           struct err *err);
+int auth_integration_check(const char *kind, const char *name, json_t *properties, struct err *err);
 
 /* The value of prefix + name, or its default, or "". */
 const char *auth_integration_text(const json_t *properties, const char *prefix, const char *name);

@@ -8,7 +8,6 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 
@@ -84,8 +83,6 @@ static int record(struct meta *m, const char *user, const json_t *status, const 
 
 int auth_subject_bind(struct meta *m, const char *user, const json_t *claims, struct err *err)
 {
-	if (!meta_level_reached(m, META_LEVEL_20))
-		return 0;
 	for (int tries = 0; tries < RECORD_TRIES; tries++) {
 		_cleanup_json_ json_t *status =
 			meta_definition(m, META_ACCOUNT_STATUS, str_of(user));

@@ -4,7 +4,6 @@
 
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/quorum.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
 #include "lib/base/log.h"
 #include "lib/base/trim.h"
@@ -167,11 +166,8 @@ void meta_checkpoint_poll(struct meta *m)
 	if (m->checkpoint && (due || m->checkpoint->done))
 		meta_checkpoint_wait(m);
 	uint64_t bytes = meta_log_bytes(m->log);
-	/* At level 12, only a snapshot's version keeps the release of format 11 out. */
-	due |= !m->checkpoint && m->level == META_LEVEL_12 && m->snapshot_level < META_LEVEL_12;
 	if (!due && (m->checkpoint || bytes <= SNAPSHOT_EVERY || bytes <= m->snapshot_after))
 		return;
-	m->snapshot_level = m->level;
 	autofree struct meta_checkpoint *c = xcalloc(1, sizeof(*c));
 	c->meta = m;
 	if (pthread_create(&c->thread, NULL, run, c) == 0)

@@ -103,12 +103,10 @@ static inline char *text_of(struct meta *m)
 }
 
 /* The same after a restart, from the log and from a snapshot. */
-static inline struct meta *reopened_twice(struct meta *m, const char *dir, const char *version)
+static inline struct meta *reopened_twice(struct meta *m, const char *dir)
 {
 	struct err err = ERR_INIT;
 	autofree char *before = text_of(m);
-	autofree char *needed = xasprintf("\"v\":%d", meta_state_version(&m->state));
-	assert_true(strcmp(needed, version) == 0 || (version[1] != 'v' && strstr(before, version)));
 	meta_close(m);
 	m = open_meta(dir);
 	autofree char *replayed = text_of(m);

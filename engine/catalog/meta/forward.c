@@ -99,7 +99,7 @@ static int ask_committed(struct meta_quorum *q, struct deadline by, int64_t *ret
 		return 0;
 	if (rc == META_PEER_ELSEWHERE)
 		return err_set(err, -EAGAIN, "front end %s does not lead any more", address);
-	return rc == META_PEER_OLD ? META_CATCH_ELSEWHERE : rc;
+	return rc;
 }
 
 /* A closed port tells a leader that has ended from one that stalls. */
@@ -181,8 +181,8 @@ static int take_answer(struct meta_quorum *q, const json_t *answer, struct deadl
 	return rc;
 }
 
-static int ask_once(struct meta_quorum *q, const char *what, const json_t *question, int how,
-                    struct deadline by, json_t **ret_r, struct err *err)
+static int ask_once(struct meta_quorum *q, const json_t *question, int how, struct deadline by,
+                    json_t **ret_r, struct err *err)
 {
 	char address[META_ADDRESS_MAX];
 	_cleanup_json_ json_t *answer = NULL;
@@ -198,11 +198,6 @@ static int ask_once(struct meta_quorum *q, const char *what, const json_t *quest
 	if (rc == META_PEER_ELSEWHERE)
 		return err_set(err, -EAGAIN, "the change is not made: front end %s does not lead",
 		               address);
-	if (rc == META_PEER_OLD)
-		return err_set(err, -EPROTO,
-		               "front end %s leads, and is of a version that takes no %s from "
-		               "others: connect to it",
-		               address, what);
 	if (rc == -ECONNREFUSED || rc == -EHOSTUNREACH || (rc < 0 && how == META_ASK_AGAIN))
 		return err->code = -EAGAIN;
 	if (rc < 0)
@@ -220,7 +215,7 @@ int meta_ask_leader(struct meta *m, const char *what, json_t *p, int how, struct
 		json_pack("{s:i, s:s, s:o}", "v", RPC_VERSION, "do", what, "p", p);
 	if (!question)
 		return err_set(err, SQL_ERR(1105), "%s: text that is not UTF-8", what);
-	return q ? ask_once(q, what, question, how, by, ret_r, err)
+	return q ? ask_once(q, question, how, by, ret_r, err)
 	         : err_set(err, -EAGAIN, "this front end is alone");
 }
 
@@ -303,8 +298,7 @@ static const struct {
 	{ "load_begin", meta_txn_do_begin },
 	{ "load_commit", meta_txn_do_commit },
 	{ "load_commit_all", meta_txn_do_commit_all },
-	{ "load_commit_exact",
-	  meta_txn_do_commit_all }, /* unknown to leaders that ignore `exact` */
+	{ "load_commit_exact", meta_txn_do_commit_all }, /* from an FE of 0.4.7 */
 	{ "load_abort", meta_txn_do_abort },
 	{ "take_ids", meta_txn_do_ids },
 	{ "clock", meta_clocks_report },

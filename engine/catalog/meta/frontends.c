@@ -433,7 +433,7 @@ int meta_frontends_hello(void *arg, const json_t *j, json_t **ret)
 		*ret = refusal("this cluster went on without that front end");
 		return 412;
 	}
-	if (meta_level_reached(m, META_LEVEL_13) && data_get_int(j, "level", 0) < meta_level(m)) {
+	if (data_get_int(j, "level", 0) < meta_level(m)) {
 		*ret = refusal("this release is older than the cluster's feature level");
 		return 409;
 	}

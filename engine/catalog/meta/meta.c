@@ -12,7 +12,6 @@
 #include "engine/catalog/meta/checkpoint.h"
 #include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/meta/quorum.h"
-#include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/meta/read_view.h"
 #include "engine/common/rpc.h"
@@ -119,21 +118,6 @@ static int commit_here(struct meta *m, struct str bytes, struct meta_own *own, s
 	return q ? meta_quorum_submit(q, bytes, own, err) : rc;
 }
 
-/* Below level 13 only the leader's check keeps an UPDATE from bringing removed rows back, so no removal may come between that check
- * and the commit. */
-static int commit_in_order(struct meta *m, struct str bytes, struct meta_own *own, struct err *err)
-{
-	bool waits = !meta_level_reached(m, META_LEVEL_13) &&
-	             (data_is(own->command, "c", meta_command_name(META_TRUNCATE_TABLE)) ||
-	              data_is(own->command, "c", meta_command_name(META_DROP_PARTITIONS)));
-	if (waits)
-		pthread_mutex_lock(&m->txns.lock);
-	int rc = commit_here(m, bytes, own, err);
-	if (waits)
-		pthread_mutex_unlock(&m->txns.lock);
-	return rc;
-}
-
 int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json_t **ret_result,
                         struct err *err)
 {
@@ -154,7 +138,7 @@ int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json
 	do
 		rc = !term && meta_follows(m)
 		             ? meta_ask_submit(m, back, &result, err)
-		             : commit_in_order(m, (struct str){ bytes.p, bytes.len }, &own, err);
+		             : commit_here(m, (struct str){ bytes.p, bytes.len }, &own, err);
 	while (!term && meta_try_again(m, rc, by));
 	if (rc == 0 && ret_result)
 		*ret_result = TAKE_PTR(result);
@@ -171,8 +155,7 @@ int meta_submit_in(struct meta *m, uint64_t term, enum meta_command command, jso
 		               "%s: not a valid request (text that is not "
 		               "UTF-8?)",
 		               meta_command_name(command));
-	int rc = meta_upgrade_check(m, command, json_object_get(whole, "p"), err);
-	return rc < 0 ? rc : meta_submit_command(m, term, whole, ret_result, err);
+	return meta_submit_command(m, term, whole, ret_result, err);
 }
 
 int meta_submit(struct meta *m, enum meta_command command, json_t *payload, json_t **ret_result,

@@ -172,7 +172,6 @@ static void views_and_new_names_survive(void **state)
 	int64_t be[2], txn = 0;
 	populate(m, be);
 	load_into_t(m, "one", &txn);
-	assert_int_equal(meta_state_version(&m->state), 1);
 	assert_int_equal(run(m, META_CREATE_VIEW, "{'db':'d','name':'v'" VIEW_TAIL, NULL, NULL), 0);
 	assert_int_equal(run(m, META_SWAP_TABLES, "{'db':'d','name':'t','with':'b'}", NULL, NULL),
 	                 0);
@@ -185,7 +184,6 @@ static void views_and_new_names_survive(void **state)
 	assert_string_equal(meta_table(m, "d", "v")->view->query, "SELECT count(*)\nFROM t");
 	meta_rdunlock(m);
 	autofree char *before = text_of(m);
-	assert_int_equal(meta_state_version(&m->state), 2);
 	meta_close(m);
 	m = open_meta(*state);
 	autofree char *replayed = text_of(m);
@@ -225,7 +223,6 @@ static void expect_altered(struct meta *m, const char *dir)
 	meta_rdunlock(m);
 	load_into_t(m, "two", &txn);
 	autofree char *before = text_of(m);
-	assert_int_equal(meta_state_version(&m->state), 3);
 	meta_close(m);
 	m = open_meta(dir);
 	autofree char *replayed = text_of(m);

@@ -35,7 +35,6 @@ static int on_snapshot(void *arg, uint64_t index, struct str bytes, struct err *
 		meta_written_ids_assume(o->meta);
 	atomic_store(&o->meta->cluster_id, s->cluster_id);
 	atomic_store(&o->meta->level, s->level);
-	o->meta->snapshot_level = s->level;
 	o->quorum.base = index;
 	o->quorum.base_quorum =
 		json_deep_copy(s->quorum); /* counts of references are one thread's */
@@ -73,6 +72,8 @@ static int on_entry(void *arg, const struct meta_log_record *r, struct err *err)
 static int found(struct meta *m, struct err *err)
 {
 	uint32_t id = 0;
+	if (meta_upgrade_check_hold(meta_upgrade_limit(m), err) < 0)
+		return err->code;
 	if (getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id))
 		return err_errno(err, "getrandom");
 	json_t *p = json_pack("{s:I, s:I, s:i}", "cluster_id", (json_int_t)(id % INT32_MAX) + 1,

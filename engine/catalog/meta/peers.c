@@ -125,8 +125,8 @@ static bool is_ours(struct meta_peers *p, struct http_req *r)
 {
 	const char *theirs = http_req_header(r, "X-Roost-Cluster");
 	int64_t ours = p->config.cluster_id(p->config.arg), id = 0;
-	if (p->config.tls_required && !http_req_tls(r)) {
-		http_answer_error(r, 426, "roost_fe_tls = required: no clear text is taken here");
+	if (!http_req_tls(r)) {
+		http_answer_error(r, 426, "this port requires TLS");
 		return false;
 	}
 	if (theirs && str_to_i64(str_of(theirs), &id) == 0 && (id == 0 || ours == 0 || id == ours))
@@ -273,7 +273,7 @@ static int listen_on(struct meta_peers *p, struct err *err)
 		.token_file = p->token_file,
 		.tls_cert = p->key_file,
 		.tls_key = p->key_file,
-		.plain_too = true, /* of older versions */
+		.plain_too = true, /* for report_tls() */
 	};
 	int rc = http_server_start(&config, &p->server, err);
 	return rc < 0 ? err_wrap(err, "edit_log_port") : 0;
@@ -323,7 +323,6 @@ void meta_peers_stop(struct meta_peers *p)
 	for (size_t i = 0; i < p->clients.n; i++)
 		meta_peers_client_free(&p->clients.v[i]);
 	vec_free(&p->clients);
-	vec_free(&p->spoken);
 	meta_peers_tls_close(p->tls);
 	pthread_cond_destroy(&p->idle);
 	pthread_mutex_destroy(&p->lock);

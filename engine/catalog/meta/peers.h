@@ -1,8 +1,7 @@
 /* What front ends send each other on their edit_log_port: HTTP over TLS, with the cluster's token.
  *
- * TLS with a key made of the token (peers_tls.h), so that each knows the other; clear text to and from versions that have none, unless
- * tls_required.
- * GET  /rpc/v1/raft/tls       asked in clear text and without the token: 200: it speaks TLS on the same port
+ * TLS with a key made of the token (peers_tls.h), so that each knows the other.
+ * GET  /rpc/v1/raft/tls       200, in clear text and without the token: a probe of the port. 0.4.7 uses TLS only after this answer
  * POST /rpc/v1/raft           raft's messages (engine/catalog/raft/wire.h); X-Roost-Cluster: its id; X-Roost-From: host:edit_log_port
  * GET  /rpc/v1/raft/snapshot  the newest snapshot's file
  * GET  /rpc/v1/raft/applied   how much of the log the asker has to apply (what is committed), as text; 421: another leads
@@ -31,8 +30,7 @@ struct meta_peers_config {
 	const char *listen_address;
 	int port;
 	const char *token_file;
-	const char *dir; /* for its key */
-	bool tls_required;
+	const char *dir;                  /* for its key */
 	const char *self;                 /* "host:edit_log_port" */
 	int64_t (*cluster_id)(void *arg); /* 0: not known yet */
 	/* A body of messages: the status of the answer. 410: the sender was dropped from the cluster; 412: it is of an earlier
@@ -61,8 +59,8 @@ int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *he
                      const struct meta_peers_wait *wait, char ret_leader[META_ADDRESS_MAX],
                      struct err *err);
 int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out, struct err *err);
-/* How much a leader has committed: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
-enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
+/* How much a leader has committed: META_PEER_ELSEWHERE when it is none. */
+enum { META_PEER_ELSEWHERE = 1 };
 int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
                          int64_t *ret, struct err *err);
 /* question: {v, do, p}. once: nothing is ever sent twice, so that -ECONNREFUSED and -EHOSTUNREACH mean that nothing was done. */

@@ -13,8 +13,6 @@ enum {
 	IDLE_MAX = 32, /* connections kept for the next question */
 	ANSWER_MAX = 256 * 1024 * 1024,
 	TOKEN_MAX = 64 * 1024,
-	PLAIN_MS = 5000, /* before one that spoke clear text is asked again */
-	FOR_EVER_MS = INT64_C(1000) * 3600 * 24 * 365,
 };
 
 static bool should_stop(void *arg)
@@ -31,59 +29,6 @@ static bool gives_up(void *arg)
 {
 	const struct asking *a = arg;
 	return should_stop(a->peers) || (a->wait->give_up && a->wait->give_up(a->wait->arg));
-}
-
-/* ---- TLS or not ---- */
-
-/* With the lock. */
-static struct spoken *spoken_at(struct meta_peers *p, const char *address)
-{
-	for (size_t i = 0; i < p->spoken.n; i++)
-		if (strcmp(p->spoken.v[i].address, address) == 0)
-			return &p->spoken.v[i];
-	if (p->spoken.n == SPOKEN_MAX)
-		p->spoken.n = 0; /* all are asked again */
-	struct spoken s = { 0 };
-	(void)snprintf(s.address, sizeof(s.address), "%s", address);
-	vec_push(&p->spoken, s);
-	return &p->spoken.v[p->spoken.n - 1];
-}
-
-static void speaks(struct meta_peers *p, const char *address, bool tls, int64_t for_ms)
-{
-	pthread_mutex_lock(&p->lock);
-	struct spoken *s = spoken_at(p, address);
-	s->tls = tls;
-	s->until_ms = clock_mono_ms() + for_ms;
-	pthread_mutex_unlock(&p->lock);
-}
-
-/* Older versions know no such path. Nothing that is secret goes with the question. It ends when `next` would. */
-static int find_out(struct meta_peers *p, struct http_client *http, const char *address,
-                    const struct http_call *next, bool *ret, struct err *err)
-{
-	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	autofree char *url = xasprintf("http://%s/rpc/v1/raft/tls", address);
-	const struct http_call c = {
-		.url = url, .by = next->by, .should_stop = next->should_stop, .arg = next->arg
-	};
-	int rc = http_call(http, &c, &reply, err);
-	if (rc < 0)
-		return rc;
-	*ret = reply.status == 200;
-	speaks(p, address, *ret, *ret ? FOR_EVER_MS : PLAIN_MS);
-	return 0;
-}
-
-static int is_tls(struct meta_peers *p, struct http_client *http, const char *address,
-                  const struct http_call *next, bool *ret, struct err *err)
-{
-	pthread_mutex_lock(&p->lock);
-	const struct spoken *s = spoken_at(p, address);
-	bool known = p->config.tls_required || clock_mono_ms() < s->until_ms;
-	*ret = p->config.tls_required || s->tls;
-	pthread_mutex_unlock(&p->lock);
-	return known ? 0 : find_out(p, http, address, next, ret, err);
 }
 
 /* ---- calls ---- */
@@ -109,34 +54,27 @@ int meta_peers_call(struct meta_peers *p, struct meta_peers_client *http, const 
                     struct err *err)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX), ca = BUF_INIT(TOKEN_MAX);
-	bool tls = false;
 	if (!c->should_stop) {
 		c->should_stop = should_stop;
 		c->arg = p;
 	}
 	uint64_t version = meta_peers_tls_read(p->tls, &token, &ca);
 	int rc = renew(http, version, (struct str){ buf_cstr(&ca), ca.len }, err);
-	if (rc == 0)
-		rc = is_tls(p, http->http, address, c, &tls, err);
 	if (rc < 0)
 		return rc;
-	autofree char *url = tls ? xasprintf("https://" META_PEERS_NAME "%s", path)
-	                         : xasprintf("http://%s%s", address, path);
+	autofree char *url = xasprintf("https://" META_PEERS_NAME "%s", path);
 	autofree char *from = xasprintf("X-Roost-From: %s", p->self);
 	autofree char *cluster =
 		xasprintf("X-Roost-Cluster: %lld", (long long)p->config.cluster_id(p->config.arg));
 	const char *const headers[] = { from, cluster, "Expect:", NULL };
 	c->url = url;
-	c->connect_to = tls ? address : NULL;
+	c->connect_to = address;
 	c->headers = headers;
 	c->bearer = buf_cstr(&token);
 	rc = http_call(http->http, c, reply, err);
 	explicit_bzero(token.p, token.len);
-	if (rc == -EPROTO && tls) {
-		speaks(p, address, true, 0); /* perhaps an older version runs there now */
-		(void)err_wrap(err, "front end %s has another roost_token_file, or no TLS",
-		               address);
-	}
+	if (rc == -EPROTO)
+		(void)err_wrap(err, "front end %s has another roost_token_file", address);
 	return rc;
 }
 
@@ -224,10 +162,11 @@ int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out,
 int meta_peers_probe(struct meta_peers *p, const char *address, struct deadline by, struct err *err)
 {
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
-	bool tls = false;
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	autofree char *url = xasprintf("http://%s/rpc/v1/raft/tls", address);
+	const struct http_call c = { .url = url, .by = by, .should_stop = should_stop, .arg = p };
 	int rc = http_client_new(&(struct http_tls){ 0 }, &http, err);
-	const struct http_call limits = { .by = by, .should_stop = should_stop, .arg = p };
-	return rc < 0 ? rc : find_out(p, http, address, &limits, &tls, err);
+	return rc < 0 ? rc : http_call(http, &c, &reply, err);
 }
 
 int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
@@ -238,8 +177,6 @@ int meta_peers_committed(struct meta_peers *p, const char *address, struct deadl
 	int rc = ask(p, address, "/rpc/v1/raft/applied", &c, &reply, err);
 	if (rc < 0)
 		return rc;
-	if (reply.status == 404)
-		return META_PEER_OLD;
 	if (reply.status == 421)
 		return META_PEER_ELSEWHERE;
 	if (reply.status != 200 ||
@@ -266,8 +203,6 @@ int meta_peers_request(struct meta_peers *p, const char *address, const json_t *
 	int rc = ask(p, address, "/rpc/v1/raft/ask", &c, &reply, err);
 	if (rc < 0)
 		return rc;
-	if (reply.status == 404)
-		return META_PEER_OLD;
 	if (reply.status == 421 || reply.status == 503)
 		return META_PEER_ELSEWHERE;
 	if (reply.status != 200)

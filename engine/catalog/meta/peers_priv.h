@@ -16,13 +16,6 @@ struct meta_peers_client {        /* connections, and what they trust */
 	uint64_t version;
 };
 
-enum { SPOKEN_MAX = 64 };
-struct spoken { /* what the FE at an address speaks */
-	char address[META_ADDRESS_MAX];
-	bool tls;
-	int64_t until_ms;
-};
-
 struct line { /* to one peer */
 	struct meta_peers *peers;
 	uint64_t id;
@@ -45,10 +38,9 @@ struct meta_peers {
 	atomic_int held;
 	pthread_cond_t idle;
 	VEC(struct meta_peers_client) clients; /* between two questions */
-	VEC(struct spoken) spoken;
 };
 
-/* peers_call.c: with the cluster's token, over TLS where the other speaks it. */
+/* peers_call.c: with the cluster's token, over TLS. */
 int meta_peers_call(struct meta_peers *p, struct meta_peers_client *http, const char *address,
                     const char *path, struct http_call *c, struct http_reply *reply,
                     struct err *err);

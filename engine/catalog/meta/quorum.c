@@ -489,7 +489,6 @@ int meta_quorum_start(const struct meta_quorum_config *c, struct err *err)
 		                                 .port = own->edit_log_port,
 		                                 .token_file = own->token_file,
 		                                 .dir = own->dir,
-		                                 .tls_required = own->tls_required,
 		                                 .self = buf_cstr(&self),
 		                                 .cluster_id = meta_quorum_cluster_id,
 		                                 .on_messages = meta_quorum_messages,

@@ -482,25 +482,6 @@ static void leadership_is_handed_over(void **state)
 	assert_int_equal(create(f->m[0], "alone"), 0);
 }
 
-/* An object in each of the partitions [from, to). */
-static int load_partitions(struct meta *m, int from, int to, struct err *err)
-{
-	json_t *objects = json_array();
-	for (int i = from; i < to; i++)
-		json_array_append_new(objects,
-		                      json_pack("{s:o, s:s, s:i, s:i, s:[o]}", "key",
-		                                json_sprintf("%d/%d", from, i), "etag", "e", "rows",
-		                                1, "bytes", 1, "partition", json_sprintf("%d", i)));
-	meta_rdlock(m);
-	json_int_t table = meta_table(m, "before", "t")->id;
-	meta_rdunlock(m);
-	return meta_submit(m, META_COMMIT_LOAD,
-	                   json_pack("{s:s, s:o, s:i, s:i, s:I, s:i, s:i, s:o}", "db", "before",
-	                             "label", json_sprintf("l%d", from), "txn", from + 1, "ts", 1,
-	                             "table", table, "rows", 1, "bytes", 1, "objects", objects),
-	                   NULL, err);
-}
-
 /* As ADMIN SET FRONTEND CONFIG does; "" leaves it to each FE's configuration. */
 static void hold(struct meta *m, const char *level)
 {
@@ -514,36 +495,27 @@ static void the_level_rises_when_every_fe_allows_it(void **state)
 {
 	struct fes *f = *state;
 	struct err err = ERR_INIT;
-	f->level_hold = META_LEVEL_11;
+	f->level_hold = META_LEVEL_20;
 	gather(f);
 	int at = keep_leader(f), other = (at + 1) % FES;
 	struct meta *m = f->m[at];
-	_cleanup_json_ json_t *table = json_pack(
-		"{s:s, s:s, s:[{s:s, s:s, s:s}], s:i, s:i, s:s, s:b, s:{s:{s:[{s:s}], s:b}, s:[]}}",
-		"db", "before", "name", "t", "columns", "name", "c", "type", "INTEGER", "declared",
-		"int", "buckets", 1, "replication_num", 1, "storage", "bucket", "if_not_exists", 1,
-		"partitions", "by", "columns", "name", "c", "auto", 1, "list");
-	WAIT_FOR(meta_submit(m, META_CREATE_TABLE, json_incref(table), NULL, &err) == 0);
 	close_fe(f, other);
-	WAIT_FOR(load_partitions(m, 0, 4090, &err) == 0);
-	WAIT_FOR(load_partitions(m, 4000, 4096, &err) == 0);
-	assert_int_equal(load_partitions(m, 4096, 4097, &err), SQL_ERR(1064));
-	assert_non_null(strstr(err.msg, "feature level 12"));
 	hold(m, "0");
-	assert_int_equal(meta_upgrade(m, META_LEVEL_13, &err), 0);
-	assert_int_equal(meta_level(m), META_LEVEL_11); /* one FE is down */
-	hold(m, "12");
+	assert_int_equal(meta_upgrade(m, META_LEVEL_21, &err), 0);
+	assert_int_equal(meta_level(m), META_LEVEL_20); /* one FE is down */
+	hold(m, "20");
 	open_fe(f, other, NULL);
-	WAIT_FOR(meta_upgrade(m, META_LEVEL_13, &err) == 0 && meta_level(m) == META_LEVEL_12);
-	WAIT_FOR(load_partitions(m, 4096, 4097, &err) == 0);
+	WAIT_FOR(meta_upgrade_survey(m, NULL).complete);
+	assert_int_equal(meta_upgrade(m, META_LEVEL_21, &err), 0);
+	assert_int_equal(meta_level(m), META_LEVEL_20); /* it is held */
 	hold(m, "0");
-	assert_int_equal(meta_upgrade(m, META_LEVEL_12, &err), 0);
-	assert_int_equal(meta_level(m), META_LEVEL_12); /* a worker is older */
-	WAIT_FOR(meta_upgrade(m, META_LEVEL_13, &err) == 0 && meta_level(m) == META_LEVEL_13);
-	WAIT_FOR(meta_level(f->m[other]) == META_LEVEL_13);
+	assert_int_equal(meta_upgrade(m, META_LEVEL_20, &err), 0);
+	assert_int_equal(meta_level(m), META_LEVEL_20); /* a worker is older */
+	WAIT_FOR(meta_upgrade(m, META_LEVEL_21, &err) == 0 && meta_level(m) == META_LEVEL_21);
+	WAIT_FOR(meta_level(f->m[other]) == META_LEVEL_21);
 	close_fe(f, other);
 	open_fe(f, other, NULL);
-	assert_int_equal(meta_level(f->m[other]), META_LEVEL_13);
+	assert_int_equal(meta_level(f->m[other]), META_LEVEL_21);
 }
 
 int main(void)

@@ -48,7 +48,9 @@ static void a_reason_may_be_truncated_inside_a_character(void **state)
 	autofree char *p =
 		xasprintf("{'txn':1,'db':'d','label':'cut','ts':1,'reason':'%1023s\\u00e9'}", "");
 	assert_int_equal(run(m, META_ABORT_LOAD, p, NULL, NULL), 0);
-	meta_close(reopened_twice(m, *state, "\"label\":\"cut\""));
+	autofree char *text = text_of(m);
+	assert_non_null(strstr(text, "\"label\":\"cut\""));
+	meta_close(reopened_twice(m, *state));
 }
 
 static void an_unreadable_snapshot_does_not_replace_the_log(void **state)

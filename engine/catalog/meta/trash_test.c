@@ -24,7 +24,7 @@ static void what_is_discarded_can_be_recovered(void **state)
 	assert_int_equal(run(m, META_RECOVER_TABLE, t, NULL, NULL), SQL_ERR(1050));
 	assert_int_equal(run(m, META_DISCARD_TABLE, at, NULL, NULL), 0);
 	assert_int_equal(run(m, META_DISCARD_TABLE, at, NULL, NULL), SQL_ERR(1051));
-	m = reopened_twice(m, *state, "\"v\":6");
+	m = reopened_twice(m, *state);
 	meta_rdlock(m);
 	assert_null(meta_table(m, "d", "t"));
 	assert_null(meta_table_by_id(m, first));
@@ -39,7 +39,7 @@ static void what_is_discarded_can_be_recovered(void **state)
 	/* The database takes what is there along, and brings back no more than that. */
 	assert_int_equal(run(m, META_DISCARD_DATABASE, "{'name':'d','ts':9}", NULL, NULL), 0);
 	assert_int_equal(run(m, META_RECOVER_TABLE, t, NULL, NULL), SQL_ERR(1049));
-	m = reopened_twice(m, *state, "\"v\":6");
+	m = reopened_twice(m, *state);
 	assert_int_equal(run(m, META_RECOVER_DATABASE, "{'name':'d'}", NULL, NULL), 0);
 	assert_int_equal(run(m, META_RECOVER_DATABASE, "{'name':'d'}", NULL, NULL), SQL_ERR(1007));
 	meta_rdlock(m);
@@ -52,7 +52,6 @@ static void what_is_discarded_can_be_recovered(void **state)
 	assert_int_equal(stored(m), 3);
 	assert_int_equal(run(m, META_FORGET_DISCARDED, "{'before':7}", NULL, NULL), 0);
 	assert_int_equal(stored(m), 2);
-	assert_int_equal(meta_state_version(&m->state), 1);
 	meta_close(m);
 }
 

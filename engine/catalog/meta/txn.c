@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "engine/catalog/state/buckets.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/log/stats.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/replicas.h"
@@ -169,7 +168,7 @@ static int object_output(struct meta *m, const struct meta_table *t,
 	json_object_set_new(output, "s3", s3);
 	json_object_set_new(output, "prefix", json_string(volume.prefix));
 	json_object_set_new(output, "rows_per_object", json_integer(META_OBJECT_ROWS));
-	if (meta_object_buckets(t) && meta_level_reached(m, META_LEVEL_15)) {
+	if (meta_object_buckets(t)) {
 		json_object_set_new(output, "buckets", json_integer(t->buckets));
 		json_object_set_new(output, "split_rows", json_integer(meta_split_rows(t)));
 		/* The writer caches these objects: the next scan needs their keys for its delete vectors. */
@@ -180,13 +179,10 @@ static int object_output(struct meta *m, const struct meta_table *t,
 	return 0;
 }
 
-/* An older worker fails a partial update that lacks a column of the sort key. */
-static void add_sort_key(struct meta *m, const struct meta_table *t, json_t *output)
+static void add_sort_key(const struct meta_table *t, json_t *output)
 {
-	const bool current = meta_level_reached(m, META_LEVEL_16);
-	const json_t *keys = current ? NULL : data_get(output, "merge.keys");
-	json_object_set_new(output, "sort", json_deep_copy(keys ? keys : t->sort_key));
-	if (current && json_array_size(t->sort_key))
+	json_object_set_new(output, "sort", json_deep_copy(t->sort_key));
+	if (json_array_size(t->sort_key))
 		json_object_set_new(output, "order", json_integer(meta_sort_order(t)));
 }
 
@@ -239,7 +235,7 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 	                      json_object_get(definition, "distribution"));
 	json_decref(definition);
 	json_object_set_new(b->output, "merge", meta_table_merge(t));
-	add_sort_key(m, t, b->output);
+	add_sort_key(t, b->output);
 	if (t->partitions)
 		json_object_set_new(b->output, "partitions", meta_partitions_output(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));

@@ -92,7 +92,6 @@ struct meta_txn_part {
 	int64_t read; /* the version up to which it was checked for conflicts; 0: it has none */
 	bool exact;   /* plain loads after that version matter too, not only writes that read */
 	int64_t turn; /* of its lock; 0: none */
-	bool legacy;  /* sent by an FE of format 12, which knows no positive outcome */
 	const json_t *properties; /* of the table, set at the same moment, null: removed; or NULL */
 	bool again;               /* after 1213 the transaction runs on */
 	const json_t *

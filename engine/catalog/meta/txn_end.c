@@ -7,7 +7,6 @@
 #include "engine/catalog/log/stats.h"
 #include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/meta/prepared.h"
 #include "engine/catalog/meta/txn_lease.h"
@@ -169,7 +168,7 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 	                    json_integer(all ? (json_int_t)part->bytes : total(pieces, "bytes")));
 	if (part->kind != META_TXN_APPEND)
 		json_object_set_new(p, "kind", json_string(meta_txn_kind_name(part->kind)));
-	if (prepared && meta_level_reached(m, META_LEVEL_13))
+	if (prepared)
 		json_object_set_new(p, "prepared", json_true());
 	if (part->resolved)
 		json_object_set_new(p, "resolved", json_deep_copy(part->resolved));
@@ -206,7 +205,7 @@ static int check_invariants(struct meta *m, const struct meta_txn_part *part, co
 {
 	bool removes = part->gone != NULL, keyed = false;
 	INVARIANT(!part->exact || part->read, err);
-	INVARIANT(!removes || part->legacy || part->kind != META_TXN_CHANGE, err);
+	INVARIANT(!removes || part->kind != META_TXN_CHANGE, err);
 	if (part->kind != META_TXN_COMPACTION)
 		return 0;
 	json_int_t before = rows_read(m, part, load, &keyed), after = total(part->pieces, "rows");

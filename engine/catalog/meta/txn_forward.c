@@ -99,7 +99,6 @@ static int decode(const json_t *p, struct meta_txn_part *ret, struct err *err)
 		                       .guard = json_object_get(p, "guard"),
 		                       .read = data_get_int(p, "read", 0),
 		                       .kind = meta_txn_kind_named(data_text(p, "kind")),
-		                       .legacy = !json_object_get(p, "kind"),
 		                       .exact = data_get_bool(p, "exact", false),
 		                       .turn = data_get_int(p, "turn", 0),
 		                       .again = data_get_bool(p, "again", false) };
@@ -131,37 +130,14 @@ int meta_txn_do_commit(struct meta *m, const json_t *p, json_t **ret_r, struct e
 	return rc;
 }
 
-/* Whether a leader of format 12 would let this part overwrite a load that it has not seen. */
-static bool needs_exact_check(const struct meta_txn_part *part)
-{
-	return part->exact && part->kind != META_TXN_APPEND && json_array_size(part->pieces) &&
-	       !json_array_size(part->gone) && !data_get(part->pieces, "0." META_AS_READ);
-}
-
-/* An earlier attempt may have reached a newer leader. */
-static int refused_by_old_leader(struct meta *m, int64_t txn, struct err *err)
-{
-	if (meta_catch_up(m, deadline_in(META_ASK_MS), err) != 0)
-		return err_set(err, -EAGAIN, "this FE lags behind the leader");
-	if (meta_txn_committed(m, txn, &(int64_t){ 0 }))
-		return 0;
-	return err_set(err, SQL_ERR(1235),
-	               "Cannot commit a change of a table that the transaction has already "
-	               "written until the leader FE is upgraded");
-}
-
 int meta_txn_ask_commit_all(struct meta *m, const struct meta_txn_part *parts, size_t n,
                             struct err *err)
 {
 	json_t *list = json_array();
-	bool exact = false;
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n; i++)
 		json_array_append_new(list, encode(&parts[i]));
-		exact |= needs_exact_check(&parts[i]);
-	}
-	int rc = meta_ask_leader(m, exact ? "load_commit_exact" : "load_commit_all", list,
-	                         META_ASK_AGAIN, deadline_in(META_ASK_MS), NULL, err);
-	return exact && rc == -EPROTO ? refused_by_old_leader(m, parts->txn, err) : rc;
+	return meta_ask_leader(m, "load_commit_all", list, META_ASK_AGAIN, deadline_in(META_ASK_MS),
+	                       NULL, err);
 }
 
 int meta_txn_do_commit_all(struct meta *m, const json_t *p, json_t **ret_r, struct err *err)

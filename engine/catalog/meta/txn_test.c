@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "engine/catalog/log/log.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/meta/replicas.h"
@@ -320,7 +319,6 @@ static void writers_of_key_tables_cache_their_objects(void **state)
 {
 	struct fixture *f = *state;
 	struct err err = ERR_INIT;
-	f->m->state.level = META_LEVEL_15;
 	for (int partitioned = 0; partitioned < 2; partitioned++) {
 		const char *name = partitioned ? "partitioned" : "plain";
 		json_t *table = parse("{\"db\":\"d\",\"keys_type\":\"PRIMARY\",\"storage\":"
@@ -431,9 +429,7 @@ static void open_transactions_survive_a_restart(void **state)
 	assert_int_equal(meta_open(f->dir, &f->m, &err), 0);
 	assert_int_equal(meta_txn_begin(f->m, &rq, &again, &err), 0);
 	assert_int_equal(again.txn, b.txn);
-	assert_true(meta_state_version(&f->m->state) < 12);
 	assert_int_equal(meta_txn_prepare(f->m, message, 0, &err), 0);
-	assert_int_equal(meta_state_version(&f->m->state), 12);
 	assert_int_equal(meta_txn_abandon(f->m, b.txn, "its worker stopped", &err), 0);
 	meta_make_snapshot(f->m);
 	meta_close(f->m);

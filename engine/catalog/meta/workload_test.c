@@ -5,7 +5,7 @@
 
 static void groups_and_warehouses_are_kept(void **state)
 {
-	struct meta *m = reopened_twice(open_meta(*state), *state, "\"v\":1");
+	struct meta *m = reopened_twice(open_meta(*state), *state);
 	assert_int_equal(run(m, META_CREATE_GROUP,
 	                     "{'name':'g'," SMALL ",'classifiers':[{'user':'a'},{'db':['d']}]}",
 	                     NULL, NULL),
@@ -23,7 +23,7 @@ static void groups_and_warehouses_are_kept(void **state)
 	                         "{'name':'g','properties':{'cpu_weight':'9'},'drop':[1]}", NULL,
 	                         NULL),
 	                     0);
-	m = reopened_twice(m, *state, "\"v\":7");
+	m = reopened_twice(m, *state);
 	struct meta_group g;
 	assert_true(meta_group(m, "g", &g) && g.cpu_weight == 2);
 	assert_true(meta_group(m, "default_wg", &g) && g.concurrency_limit == 3);

@@ -257,7 +257,7 @@ static bool overtakes(const struct meta_table *t, const json_t *names, const jso
 int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, size_t n,
                            struct err *err)
 {
-	if (!parts->legacy && waits(m, parts, n))
+	if (waits(m, parts, n))
 		return META_TXN_WAITS;
 	for (const struct meta_txn_part *p = parts; p < parts + n; p++) {
 		const json_t *own = meta_state_txn(&m->state, p->txn);
@@ -267,9 +267,7 @@ int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, si
 			return meta_txn_conflict(t->db, t->name, err);
 		if (!t || !p->read || p->kind == META_TXN_COMPACTION || p->kind == META_TXN_REFRESH)
 			continue;
-		if (p->legacy && !p->gone && p->read != t->version)
-			return meta_txn_conflict(t->db, t->name, err);
-		if (!p->legacy && (p->exact ? p->read != t->version : p->read < t->changed))
+		if (p->exact ? p->read != t->version : p->read < t->changed)
 			return META_TXN_STALE;
 	}
 	return 0;

@@ -11,8 +11,6 @@
 
 /* In a commit's first piece. The schema of files that were written later than their transaction began. */
 #define META_WRITTEN_SCHEMA "written_schema"
-/* There too, below level 13: makes a leader of format 12 order the files before those of loads that it has not checked. */
-#define META_AS_READ "as_read"
 
 /* 0, META_TXN_WAITS, META_TXN_STALE or error 1213. */
 int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, size_t n,

@@ -177,7 +177,6 @@ struct meta_config { /* of one that others may join, or that joins; copied */
 	int64_t election_timeout_ms;                            /* 0: the minimum */
 	int64_t label_keep_ms, labels_max, prepared_timeout_ms; /* 0: no limit */
 	int level_hold; /* the feature level rises no higher; 0: no hold */
-	bool tls_required; /* between front ends, also to older versions, which then cannot take part */
 	const char *
 		helper; /* "host:edit_log_port" of a member, for a disk that has no catalog yet; NULL: it is founded */
 	bool (*stop)(void *arg); /* asked while a new member waits to be taken; may be NULL */

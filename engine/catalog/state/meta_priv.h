@@ -61,7 +61,6 @@ struct meta {
 	struct meta_changes changes;
 	_Atomic int64_t cluster_id; /* as in state */
 	atomic_int level;           /* the same */
-	int snapshot_level;         /* of the newest snapshot, or of the last attempt */
 	struct meta_log *log;
 	uint64_t snapshot_after; /* bytes of log before the next snapshot, if above the default */
 	struct meta_checkpoint *checkpoint; /* the snapshot in progress, or NULL */

@@ -228,16 +228,6 @@ void meta_txns_move_partition(struct meta_state *s, int64_t from, int64_t to)
 	}
 }
 
-bool meta_txns_need_12(const struct meta_state *s)
-{
-	META_EACH_TXN(t, s)
-	{
-		if (json_object_get(t, "prepared"))
-			return true;
-	}
-	return json_object_size(s->old_labels) > 0;
-}
-
 void meta_txns_encode(const struct meta_state *s, json_t *line)
 {
 	if (json_object_size(s->transactions))

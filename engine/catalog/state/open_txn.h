@@ -36,7 +36,6 @@ const char *meta_txns_writing_partition(const struct meta_state *s, int64_t part
 /* A recovered or replaced partition has a new id, and takes the rows of prepared loads with it. */
 void meta_txns_move_partition(struct meta_state *s, int64_t from, int64_t to);
 
-bool meta_txns_need_12(const struct meta_state *s);
 /* As fields of a snapshot's first line. */
 void meta_txns_encode(const struct meta_state *s, json_t *line);
 void meta_txns_decode(struct meta_state *s, const json_t *line);

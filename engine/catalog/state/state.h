@@ -98,8 +98,6 @@ void meta_account_free(void *account);
 void meta_grants_forget_table(struct meta_state *s, int64_t id);
 void meta_grants_forget_name(struct meta_state *s, enum meta_on on, int64_t db /* or 0 */,
                              const char *name);
-/* Whether there are users of certain hosts or with certificates, or grants on more than META_ON_USER and those before it. */
-bool meta_accounts_need_8(const struct meta_state *s);
 void meta_grants_forget_db(struct meta_state *s, int64_t id);
 void meta_grants_move(struct meta_state *s, int64_t from, int64_t to);
 void meta_accounts_encode(const struct meta_state *s, struct buf *out);
@@ -212,7 +210,5 @@ int meta_apply_record(struct meta_state *s, struct str bytes, struct err *err);
 /* The state as lines of JSON: one object a line, so that no size of catalog passes a limit of the parser. */
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out);
 int meta_snapshot_decode(struct str bytes, struct meta_state *s, struct err *err);
-/* The oldest format that can hold the contents of s, whatever its level. */
-int meta_state_version(const struct meta_state *s);
 
 #endif

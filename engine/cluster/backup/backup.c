@@ -6,7 +6,6 @@
 #include "engine/cluster/backup/owner.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/access/secret.h"
@@ -92,7 +91,7 @@ static int put_copy(struct backup *b, const char *folder, uint64_t generation, i
 static bool may_increment(const struct backup *b, const char *folder)
 {
 	return b->full.folder && strcmp(b->full.folder, folder) == 0 &&
-	       b->full.term == meta_term(b->meta) && meta_level_reached(b->meta, META_LEVEL_15);
+	       b->full.term == meta_term(b->meta);
 }
 
 static int write_full(struct backup *b, const char *folder, struct err *err)

@@ -269,10 +269,9 @@ static char *text_of(json_t *snapshot)
 
 int backup_encode(const struct backup_job *job, json_t *snapshot, char **ret, struct err *err)
 {
-	if (meta_level_reached(job->meta, META_LEVEL_13))
-		json_object_set_new(snapshot, "v", json_integer(meta_level(job->meta)));
+	json_object_set_new(snapshot, "v", json_integer(meta_level(job->meta)));
 	autofree char *text = text_of(snapshot);
-	if (!text && meta_level_reached(job->meta, META_LEVEL_17)) {
+	if (!text) {
 		/* A restored pipe needs only the fingerprints of its loaded files. */
 		DATA_EACH(entry, json_object_get(snapshot, "catalog"))
 			if (data_is(entry, "kind", META_LOAD_JOB))

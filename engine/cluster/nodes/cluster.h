@@ -31,8 +31,6 @@ struct cluster_node {
 	bool spot;
 	/* True if the node's tasks download only the needed parts of Parquet files. */
 	bool streams;
-	bool delete_lists;             /* it accepts them in tasks */
-	bool position_deletes;         /* True if the node can write position delete files. */
 	int cpu_cores, slots, running; /* running: tasks, as the node said; see admit for ours */
 	/* The node's work and capacity in millicores (worker/node/work.h), or 0 if it reports none. */
 	int work_milli, capacity_milli;
@@ -99,8 +97,5 @@ bool cluster_is_cut_off(struct cluster *c, int64_t node);
 int cluster_can_decommission(struct cluster *c, int64_t node, struct err *err);
 /* The sum of the slots of the alive, not draining nodes of each kind. */
 void cluster_slots(struct cluster *c, int *ret_be, int *ret_cn);
-
-/* Whether new rowsets are segments: from feature level 12 on. */
-bool cluster_writes_segments(struct cluster *c);
 
 #endif

@@ -17,59 +17,40 @@ struct answer {
 	char *role, *version, *unwritable;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
-	bool draining, segments, spot, delete_lists, position_deletes, streams;
+	bool draining, spot, position_deletes, streams;
 	int64_t work_millicores, capacity_millicores;
 	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
 	json_t *groups, *leases, *reach, *space;
 };
 
-static json_t *space_of(json_t *space, const struct answer *a)
-{
-	/* Workers before feature level 17 report only their free space. */
-	if (!space && a->disk_avail >= 0 && a->data_used >= 0 && a->disk_avail < a->disk_total / 20)
-		return json_pack("{s:I}", "limit",
-		                 (json_int_t)(a->data_used - (a->disk_total / 10 - a->disk_avail)));
-	return json_incref(space);
-}
-
 static int decode(const json_t *j, struct answer *a, struct err *err)
 {
 #define NEED(name, type, needed) { #name, type, offsetof(struct answer, name), needed }
 	static const struct data_field fields[] = {
-		NEED(v, DATA_INT, true),
-		NEED(role, DATA_STR, true),
-		NEED(version, DATA_STR, true),
-		NEED(start_ts, DATA_INT, true),
-		NEED(be_port, DATA_INT, false),
-		NEED(http_port, DATA_INT, true),
-		NEED(brpc_port, DATA_INT, true),
-		NEED(cpu_cores, DATA_INT, false),
-		NEED(mem_limit, DATA_INT, false),
-		NEED(mem_used, DATA_INT, false),
-		NEED(disk_total, DATA_INT, false),
-		NEED(disk_avail, DATA_INT, false),
-		NEED(data_used, DATA_INT, false),
-		NEED(running, DATA_INT, false),
-		NEED(slots, DATA_INT, true),
-		NEED(spot, DATA_BOOL, false),
-		NEED(draining, DATA_BOOL, false),
-		NEED(cached_bytes, DATA_INT, false),
-		NEED(damaged, DATA_INT, false),
-		NEED(segments, DATA_BOOL, false),
-		NEED(level, DATA_INT, false),
-		NEED(unwritable, DATA_STR, false),
-		NEED(delete_lists, DATA_BOOL, false),
-		NEED(position_deletes, DATA_BOOL, false),
+		NEED(v, DATA_INT, true),           NEED(role, DATA_STR, true),
+		NEED(version, DATA_STR, true),     NEED(start_ts, DATA_INT, true),
+		NEED(be_port, DATA_INT, false),    NEED(http_port, DATA_INT, true),
+		NEED(brpc_port, DATA_INT, true),   NEED(cpu_cores, DATA_INT, false),
+		NEED(mem_limit, DATA_INT, false),  NEED(mem_used, DATA_INT, false),
+		NEED(disk_total, DATA_INT, false), NEED(disk_avail, DATA_INT, false),
+		NEED(data_used, DATA_INT, false),  NEED(running, DATA_INT, false),
+		NEED(slots, DATA_INT, true),       NEED(spot, DATA_BOOL, false),
+		NEED(draining, DATA_BOOL, false),  NEED(cached_bytes, DATA_INT, false),
+		NEED(damaged, DATA_INT, false),    NEED(level, DATA_INT, false),
+		NEED(unwritable, DATA_STR, false), NEED(position_deletes, DATA_BOOL, false),
 		NEED(streams, DATA_BOOL, false),
 	};
 #undef NEED
 	int rc = data_decode(j, fields, ARRAY_LEN(fields), a, err);
 	if (rc < 0)
 		return rc;
-	a->space = space_of(json_object_get(j, "space"), a);
-	if (!a->level)
-		a->level = a->segments ? META_LEVEL_12 : META_LEVEL_11;
+	a->space = json_incref(json_object_get(j, "space"));
+	if (!a->level) /* releases before format 13 report none */
+		a->level = META_LEVEL_12;
+	/* 0.4.5 supports level 20, but would run a DELETE on Iceberg wrongly. */
+	if (a->level == META_LEVEL_20 && !a->position_deletes)
+		return err_set(err, -EPROTO, "runs release %.32s: upgrade it", a->version);
 	if (a->v != RPC_VERSION && a->v != RPC_VERSION - 1)
 		return err_set(err, -EPROTO, "speaks version %lld of the messages, not %d",
 		               (long long)a->v, RPC_VERSION);
@@ -97,8 +78,6 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->start_ts = a->start_ts;
 	n->cpu_cores = (int)a->cpu_cores;
 	n->spot = a->spot;
-	n->delete_lists = a->delete_lists;
-	n->position_deletes = a->position_deletes;
 	n->streams = a->streams;
 	n->level = (int)a->level;
 	n->slots = (int)a->slots;
@@ -328,11 +307,6 @@ static void sync_members(struct cluster *c, struct http_batch *batch)
 	pthread_mutex_unlock(&c->lock);
 }
 
-bool cluster_writes_segments(struct cluster *c)
-{
-	return meta_level_reached(c->meta, META_LEVEL_12);
-}
-
 static void send_beat(struct cluster *c, struct http_batch *batch, struct cluster_live *l,
                       const char *token)
 {
@@ -351,7 +325,8 @@ static void send_beat(struct cluster *c, struct http_batch *batch, struct cluste
 	                  (json_int_t)cluster_id, "node_id", (json_int_t)l->node.id, "fe",
 	                  c->fe_rpc, "ts", (json_int_t)clock_real_ms());
 	pthread_mutex_unlock(&c->lock);
-	json_object_set_new(j, "segments", json_boolean(cluster_writes_segments(c)));
+	/* Without it, a worker of 0.4.7 writes DuckDB files. */
+	json_object_set_new(j, "segments", json_true());
 	json_object_set_new(j, "level", json_integer(meta_level(c->meta)));
 	json_object_set_new(j, "term", json_integer((json_int_t)meta_leader_term(c->meta)));
 	json_object_set_new(j, "leads", json_boolean(meta_leads(c->meta)));

@@ -1,5 +1,6 @@
 #include <errno.h>
 
+#include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/meta/replicas.h"
@@ -219,7 +220,7 @@ void *cluster_mover_main(void *arg)
 	struct mover m = { .c = c };
 	for (bool stop = false; !stop; stop = cluster_wait(c, STEP_MS)) {
 		uint64_t term = meta_leads(c->meta) ? meta_term(c->meta) : 0;
-		if (!term)
+		if (!term || meta_level(c->meta) < FEATURE_LEVEL_MIN)
 			continue;
 		if (term != m.term) { /* what was wanted a round ago is another's to say */
 			json_decref(TAKE_PTR(kept));

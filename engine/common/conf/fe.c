@@ -143,11 +143,11 @@ static int read_trust(struct conf_fe *c, struct err *err)
 		return err_set(err, -EINVAL,
 		               "ssl_force_secure_transport = true requires a certificate: set "
 		               "ssl_keystore_location");
-	c->fe_tls_required = strcmp(tls, "required") == 0;
-	if (!c->fe_tls_required && strcmp(tls, "preferred") != 0)
+	/* FEs always use TLS with each other, so both values mean the same. */
+	if (strcmp(tls, "required") != 0 && strcmp(tls, "preferred") != 0)
 		return err_set(err, -EINVAL, "roost_fe_tls = %.32s: preferred or required", tls);
 	if (c->tls.mode == TLS_REQUIRED)
-		c->tls_forced = c->fe_tls_required = true;
+		c->tls_forced = true;
 	if (read_https(c, err) < 0 || read_scans(c, err) < 0)
 		return err->code;
 	return conf_bool(c->raw, "roost_load_needs_token", false, &c->load_needs_token, err);

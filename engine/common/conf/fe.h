@@ -78,7 +78,7 @@ struct conf_fe {
 	bool shared_data;
 	bool scans_refused; /* TLS is configured, and roost_clear_text_scans is not */
 	bool relay_external, relay_internal; /* roost_stream_load_relay */
-	bool load_needs_token, validate_password, password_reuse, fe_tls_required, tls_forced;
+	bool load_needs_token, validate_password, password_reuse, tls_forced;
 	int64_t everywhere_rows, delete_vector_rows;
 	char *s3_json; /* rpc.h's S3 object (holds a secret), NULL: no bucket */
 	char *s3_path; /* prefix in the bucket, "" at its root */

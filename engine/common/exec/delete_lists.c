@@ -2,8 +2,6 @@
 
 #include <errno.h>
 
-#include "lib/data/member.h"
-
 static json_t *files_of(const json_t *lists, const char *name)
 {
 	return json_object_get(json_object_get(lists, name), "files");
@@ -71,33 +69,4 @@ json_t *exec_deletes_with_fields(const json_t *list)
 		(void)json_object_set(json_object_get(file, "lake"), "fields",
 		                      json_object_get(list, "fields"));
 	return files;
-}
-
-int exec_deletes_expand(const json_t *lists, const json_t *objects, struct err *err)
-{
-	_cleanup_json_ json_t *whole = json_object();
-	json_int_t pairs = 0;
-	DATA_EACH(object, objects) {
-		const char *name;
-		json_t *lake = json_object_get(object, "lake"),
-		       *deletes = json_object_get(lake, "deletes"), *n;
-		if (exec_deletes_check(lists, lake, err) < 0)
-			return err->code;
-		json_object_foreach(deletes, name, n)
-		{
-			pairs += json_integer_value(n);
-			if (pairs > EXEC_DELETE_PAIRS_MAX)
-				return err_set(err, -E2BIG,
-				               "more than %d pairs of data and delete files",
-				               EXEC_DELETE_PAIRS_MAX);
-			if (!json_object_get(whole, name))
-				json_object_set_new(
-					whole, name,
-					exec_deletes_with_fields(json_object_get(lists, name)));
-			append_last(data_member(lake, "gone", JSON_ARRAY),
-			            json_object_get(whole, name), json_integer_value(n));
-		}
-		(void)json_object_del(lake, "deletes");
-	}
-	return 0;
 }

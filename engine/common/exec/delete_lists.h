@@ -7,7 +7,7 @@
  * For a materialized view, the FE also has each such data file's uri, and each list's ranks:[n…]. Those give the order in which releases
  * before 0.4.1 listed the delete files of a data file, whose own have the ranks from 0 on.
  *
- * Workers before 0.4.1 would ignore all this. So such an input's objects are sent as "data_files", which makes them reject the task.
+ * Such an input's objects are sent as "data_files".
  * Thread: nobody changes a list. */
 #ifndef ROOST_ENGINE_COMMON_EXEC_DELETE_LISTS_H
 #define ROOST_ENGINE_COMMON_EXEC_DELETE_LISTS_H
@@ -33,7 +33,5 @@ json_t *exec_deletes_select(const json_t *lists, json_t *needed);
 int exec_deletes_check(const json_t *lists, const json_t *lake, struct err *err);
 /* A copy of a list's files, each with the fields that it compares. */
 json_t *exec_deletes_with_fields(const json_t *list);
-/* For older workers: adds each object's shared delete files to its own. -E2BIG: over EXEC_DELETE_PAIRS_MAX in all. */
-int exec_deletes_expand(const json_t *lists, const json_t *objects, struct err *err);
 
 #endif

@@ -48,7 +48,7 @@
  *    {kind:"exchange", path, partitions:n, keys:[column…], codec:"raw"|"lz4"|"zstd", inline?, buckets?}
  *     inline: so many bytes of one partition come as "data" (base64) in the answer, without a file
  *    {kind:"tablets", dir, prefix, columns:[{name,type,nullable}…], distribution:[column…], sort:[column…],
- *     index:[column…]?, buckets:n, legacy:bool? (DuckDB files), fields:bool? (segment/field.h), dictionaries:bool? (segment/dictionary.h)}
+ *     index:[column…]?, buckets:n}
  *     files dir/prefix<n>.segment; rows are matched to columns by position
  *     of both, merge:{keys, how?}: each key once, as above; partitions:{by, routes} (rowset/routes.h): a rowset or object has rows of
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet

@@ -62,27 +62,3 @@ bool rowset_route_next(struct str *rest, struct rowset_route *ret)
 		*rest = at;
 	return ok;
 }
-
-char *rowset_routes_of(const json_t *partitions)
-{
-	if (json_object_get(partitions, "routes"))
-		return xstrdup(data_text(partitions, "routes"));
-	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
-	DATA_EACH(one, json_object_get(partitions, "list")) {
-		const json_t *in = data_get(one, "values.in");
-		int64_t id = data_get_int(one, "id", 0);
-		const char *name = data_text(one, "name");
-		const char *bounds[] = { data_get_str(one, "values.from"),
-			                 data_get_str(one, "values.to") };
-		if (!in)
-			rowset_route_add(&out, id, name, bounds, 0);
-		DATA_EACH(tuple, in) {
-			const char **values = xcalloc(json_array_size(tuple) + 2, sizeof(*values));
-			DATA_EACH(value, tuple)
-				values[value_at] = json_string_value(value);
-			rowset_route_add(&out, id, name, values, json_array_size(tuple));
-			free(values);
-		}
-	}
-	return xstrdup(buf_cstr(&out));
-}

@@ -5,7 +5,6 @@
 #ifndef ROOST_ENGINE_ROWSET_ROUTES_H
 #define ROOST_ENGINE_ROWSET_ROUTES_H
 
-#include <jansson.h>
 #include <stdint.h>
 
 #include "lib/base/buf.h"
@@ -23,7 +22,5 @@ void rowset_route_add(struct buf *out, int64_t id, const char *name, const char 
                       size_t columns);
 /* False at the end, or at a malformed route, which stays in *rest. */
 bool rowset_route_next(struct str *rest, struct rowset_route *ret);
-/* The routes of an OUTPUT's "partitions", malloc'd. An older FE sends them as a JSON list. */
-char *rowset_routes_of(const json_t *partitions);
 
 #endif

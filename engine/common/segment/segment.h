@@ -19,8 +19,6 @@ enum {
 	SEGMENT_GROUP_ROWS = 16384,
 	SEGMENT_GROUP_WORDS = SEGMENT_GROUP_ROWS / 64, /* of a bitmap with a bit for each row */
 	SEGMENT_COLUMNS_MAX = 4097,
-	SEGMENT_FIELDS_LEVEL = 14,  /* the first format with fields (field.h) */
-	SEGMENT_SHARED_LEVEL = 16,  /* the first with shared dictionaries (dictionary.h) */
 	SEGMENT_PAGE_MAX = 1 << 30, /* bytes before compression */
 	SEGMENT_VALUES_MAX = 255,   /* of a column whose distinct values the footer lists */
 	SEGMENT_PADDING = 64,       /* readable bytes after each array of a decoded page */

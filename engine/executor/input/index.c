@@ -13,30 +13,6 @@ static void table_of(struct buf *sql, const char *name, const char *column)
 	duck_ident(sql, table);
 }
 
-int duck_index_write(struct duck_session *s, const json_t *output, const char *name,
-                     struct err *err)
-{
-	size_t i;
-	json_t *column;
-	int rc = 0;
-	json_array_foreach(json_object_get(output, "index"), i, column)
-	{
-		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-		(void)buf_adds(&sql, "CREATE TABLE ");
-		table_of(&sql, name, json_string_value(column));
-		(void)buf_adds(&sql, " AS SELECT DISTINCT CAST(hash(CAST(");
-		duck_ident(&sql, json_string_value(column));
-		(void)buf_adds(&sql, " AS VARCHAR)) >> 32 AS UINTEGER) AS h, "
-		                     "CAST(rowid // " GROUP " AS UINTEGER) AS g FROM ");
-		(void)buf_addf(&sql, "%s.main.t WHERE ", name);
-		duck_ident(&sql, json_string_value(column));
-		(void)buf_adds(&sql, " IS NOT NULL ORDER BY h, g");
-		if (rc == 0)
-			rc = duck_run(s, buf_cstr(&sql), err);
-	}
-	return rc;
-}
-
 void duck_index_narrow(struct duck_session *s, const json_t *needles, const char *name,
                        struct buf *sql)
 {

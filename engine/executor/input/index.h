@@ -7,9 +7,6 @@
 
 #include "engine/executor/task/task.h"
 
-/* For each of the columns of output's "index"; name: the database that has t. */
-int duck_index_write(struct duck_session *s, const json_t *output, const char *name,
-                     struct err *err);
 /* Appends " WHERE …" that leaves out row groups which have none of the needles (exec/request.h); nothing when most have one. */
 void duck_index_narrow(struct duck_session *s, const json_t *needles, const char *name,
                        struct buf *sql);

@@ -52,16 +52,25 @@ static void rowsets_are_written_and_read(void **state)
 	               to_exchange("lost", 1, NULL), RPC_E_INPUT_LOST, "/nonexistent/rowset");
 }
 
-/* A rowset of the older format with n numbers; the caller frees its path. */
-static char *rowset_of(const char *prefix, int n)
+/* A rowset of formats 1 to 11, which is a DuckDB file with the table t. The caller frees its path. */
+static char *duckdb_rowset(const char *name, const char *select)
+{
+	char *path = xasprintf("%s/%s.duckdb", dir, name);
+	autofree char *create = xasprintf("CREATE TABLE t AS %s", select);
+	duckdb_database db = NULL;
+	duckdb_connection connection = NULL;
+	assert_int_equal(duckdb_open(path, &db), DuckDBSuccess);
+	assert_int_equal(duckdb_connect(db, &connection), DuckDBSuccess);
+	assert_int_equal(duckdb_query(connection, create, NULL), DuckDBSuccess);
+	duckdb_disconnect(&connection);
+	duckdb_close(&db);
+	return path;
+}
+
+static char *rowset_of(const char *name, int n)
 {
 	autofree char *sql = xasprintf("SELECT range AS k, 'v' || range AS v FROM range(%d)", n);
-	_cleanup_json_ json_t *reply =
-		run_ok(sql, NULL,
-	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i, s:b}", "kind", "tablets", "dir",
-	                         dir, "prefix", prefix, "columns", columns_kv(), "distribution",
-	                         "k", "buckets", 1, "legacy", 1));
-	return xstrdup(data_get_str(reply, "rowsets.0.path"));
+	return duckdb_rowset(name, sql);
 }
 
 static void damaged_rowsets_are_no_fault_of_the_statement(void **state)
@@ -164,16 +173,15 @@ static void first_rows_are_found_by_their_key(void **state)
 {
 	(void)state;
 	/* Keys 0 to 399,999 and 1,000 NULLs, each with a text that does not compress. */
-	static const char sql[] =
-		"SELECT CASE WHEN range < 400000 THEN range END AS k, md5(CAST(range AS "
-		"VARCHAR)) AS v FROM range(401000)";
-	_cleanup_json_ json_t *reply =
-		run_ok(sql, NULL,
-	               json_pack("{s:s, s:s, s:s, s:o, s:[s], s:i, s:b}", "kind", "tablets", "dir",
-	                         dir, "prefix", "large", "columns", columns_kv(), "distribution",
-	                         "v", "buckets", 2, "legacy", 1));
-	_cleanup_json_ json_t *files = json_pack("[s, s]", data_get_str(reply, "rowsets.0.path"),
-	                                         data_get_str(reply, "rowsets.1.path"));
+	_cleanup_json_ json_t *files = json_array();
+	for (int i = 0; i < 2; i++) {
+		autofree char *sql =
+			xasprintf("SELECT CASE WHEN range < 400000 THEN range END AS k, "
+		                  "md5(CAST(range AS VARCHAR)) AS v FROM range(%d, 401000, 2)",
+		                  i);
+		autofree char *path = duckdb_rowset(i ? "odd" : "even", sql);
+		json_array_append_new(files, json_string(path));
+	}
 	assert_true(top("c1", "", true, 3, files, "399999|399999\n399998|399998\n399997|399997\n"));
 	assert_true(top("c1", " WHERE ((c1 % 1000) = 7) AND (c2 <> 'random; SELECT LIMIT 5')", true,
 	                2, files, "399007|399007\n398007|398007\n"));

@@ -277,7 +277,7 @@ static int apply_lists(struct job *j, struct err *err)
 		if (l->fields && apply_equalities(j, l, err) < 0)
 			return err->code;
 	}
-	_cleanup_json_ json_t *seen = json_object(); /* older FEs repeat a file in many lists */
+	_cleanup_json_ json_t *seen = json_object(); /* a file can be in several own lists */
 	j->read.n = 0;
 	for (size_t at = 0; map_next(j->lists, &at, NULL, &value);) {
 		const struct list *l = value;
@@ -332,25 +332,12 @@ static int add_span(struct job *j, struct target *t, const char *name, const jso
 	return 0;
 }
 
-/* FEs before 0.4.1 list all delete files with each data file. Equal lists then get equal names, and share a statement. */
-static int add_own_spans(struct job *j, struct target *t, const json_t *files, struct err *err)
+/* The position delete files that name only this data file. */
+static int add_own_span(struct job *j, struct target *t, json_t *files, struct err *err)
 {
-	_cleanup_json_ json_t *lists = json_object();
-	DATA_EACH(file, files) {
-		autofree char *key = field_kids(file) ? data_json_text(field_kids(file)) : NULL;
-		json_t *list = data_member(lists, key ? key : "", JSON_OBJECT);
-		(void)json_object_set(list, "fields", json_object_get(file, "fields"));
-		json_array_append(data_member(list, "files", JSON_ARRAY), file);
-	}
-	int rc = 0;
-	for (void *at = json_object_iter(lists); rc == 0 && at;
-	     at = json_object_iter_next(lists, at)) {
-		const json_t *list = json_object_iter_value(at);
-		autofree char *name = data_json_text(list);
-		rc = add_span(j, t, name, list, json_array_size(json_object_get(list, "files")),
-		              err);
-	}
-	return rc;
+	_cleanup_json_ json_t *list = json_pack("{s:O}", "files", files);
+	autofree char *name = data_json_text(list);
+	return add_span(j, t, name, list, json_array_size(files), err);
 }
 
 static int add_spans(struct job *j, struct target *t, const struct exec_file *file, struct err *err)
@@ -364,7 +351,8 @@ static int add_spans(struct job *j, struct target *t, const struct exec_file *fi
 		             (size_t)json_integer_value(n), err) < 0)
 			return err->code;
 	}
-	return file->delete_files ? add_own_spans(j, t, file->delete_files, err) : 0;
+	return json_array_size(file->delete_files) ? add_own_span(j, t, file->delete_files, err)
+	                                           : 0;
 }
 
 /* A file that the scan cannot open counts as one row group. */

@@ -116,7 +116,8 @@ static int add_partition(struct buf *sql, const struct duck_columns *columns,
 		(tests ? add_values_fit : add_values)(&p);
 		return 0;
 	}
-	autofree char *routes = rowset_routes_of(partitions), *key = key_of(&p, 0, "BIGINT");
+	const char *routes = data_text(partitions, "routes");
+	autofree char *key = key_of(&p, 0, "BIGINT");
 	(void)buf_adds(sql, tests ? "roost_has_partition(" : "roost_partition(");
 	duck_literal(sql, routes);
 	(void)buf_adds(sql, ", ");

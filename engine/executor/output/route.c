@@ -45,7 +45,7 @@ int duck_route(struct duck_task *t, const json_t *route, int64_t partitions, str
 	add_route(route, buckets, partitions, &sql);
 	(void)buf_adds(&sql, " AS USMALLINT) AS route FROM (");
 	rc = duck_stage_select(&(struct duck_stage){ .t = t, .output = route, .columns = &columns },
-	                       buckets, false, &sql, err);
+	                       buckets, &sql, err);
 	if (rc < 0)
 		return rc;
 	if (buf_addf(&sql, ") AS routed(%sbucket, part)", buf_cstr(&names)) < 0)

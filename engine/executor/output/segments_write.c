@@ -58,7 +58,7 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 			.kind = w->types[i].kind,
 			.compression =
 				segment_compression_of(data_get_str(s->output, "compression")),
-			.split = data_get_bool(s->output, "fields", false),
+			.split = true,
 			.indexed = data_has(json_object_get(s->output, "index"), c->name)
 		};
 	}
@@ -77,8 +77,7 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 		                              (unsigned)session->duck->threads,
 		                              &session->cancelled,
 		                              .spilled = mem_trim,
-		                              .shares = data_get_bool(s->output, "dictionaries",
-		                                                      false) };
+		                              .shares = true };
 	return 0;
 }
 
@@ -149,7 +148,7 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 	int rc = writing_open(&w, s, prefix, err);
 	w.config.run_bytes = run_bytes(s, &w.config);
 	if (rc == 0)
-		rc = duck_stage_select(s, buckets, false, &sql, err);
+		rc = duck_stage_select(s, buckets, &sql, err);
 	if (rc == 0)
 		rc = write_rows(&w, s->t, &sql, err);
 	if (rc < 0)

@@ -54,14 +54,10 @@ int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply
 		rc = duck_columns_parse(data_get(output, "columns"), &columns, err);
 	if (rc == 0)
 		rc = duck_check_fragment(t, err);
-	_cleanup_(duck_stage_close) struct duck_stage stage = { .t = t,
-		                                                .output = output,
-		                                                .columns = &columns };
+	const struct duck_stage stage = { .t = t, .output = output, .columns = &columns };
 	json_t *list = NULL;
-	if (rc == 0 && !data_get_bool(output, "legacy", false))
+	if (rc == 0)
 		rc = duck_segments_write(&stage, buckets, &list, err);
-	else if (rc == 0 && (rc = duck_stage_open(&stage, buckets, err)) == 0)
-		rc = duck_stage_rowsets(&stage, &list, err);
 	if (rc == 0)
 		total(reply, "rowsets", list);
 	return rc;
@@ -111,9 +107,7 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 		rc = duck_check_fragment(t, err);
 	if (rc < 0)
 		return rc;
-	_cleanup_(duck_stage_close) struct duck_stage stage = { .t = t,
-		                                                .output = output,
-		                                                .columns = &columns };
+	const struct duck_stage stage = { .t = t, .output = output, .columns = &columns };
 	json_t *list = json_array();
 	rc = write_objects(&stage, list, err);
 	if (rc < 0) {

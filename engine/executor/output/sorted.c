@@ -197,7 +197,7 @@ int duck_sorted_objects(const struct duck_stage *s, int64_t buckets, json_t *lis
 		              buckets ? (size_t)data_get_int(s->output, "split_rows", 0)
 		                      : SIZE_MAX },
 		            .lock = PTHREAD_MUTEX_INITIALIZER };
-	int rc = duck_stage_select(s, MAX(buckets, 1), false, &rows, err);
+	int rc = duck_stage_select(s, MAX(buckets, 1), &rows, err);
 	if (rc < 0)
 		return rc;
 	w.bounds = bounds_query(s, &bounds) ? buf_cstr(&bounds) : NULL;

@@ -108,9 +108,8 @@ static int name_list(const struct duck_columns *columns, const json_t *names, bo
 	return 0;
 }
 
-/* RPC_BUCKET_HASH over the distribution columns (all, for a random distribution), then sorted by bucket and key. */
-int duck_stage_select(const struct duck_stage *s, int64_t buckets, bool sorted, struct buf *sql,
-                      struct err *err)
+/* RPC_BUCKET_HASH over the distribution columns (all, for a random distribution). */
+int duck_stage_select(const struct duck_stage *s, int64_t buckets, struct buf *sql, struct err *err)
 {
 	const json_t *output = s->output;
 	const struct duck_columns *columns = s->columns;
@@ -139,82 +138,5 @@ int duck_stage_select(const struct duck_stage *s, int64_t buckets, bool sorted, 
 	(void)buf_adds(sql, skips ? ") WHERE " : ")");
 	if (skips && duck_part_exists(sql, columns, partitions, err) < 0)
 		return err->code;
-	if (!sorted)
-		return 0;
-	(void)buf_adds(sql, " ORDER BY " PART ", \"__roost_bucket\"");
-	buf_reset(&keys);
-	rc = name_list(columns, data_get(output, "sort"), false, "", "", &keys, err);
-	if (rc == 0 && keys.len)
-		(void)buf_addf(sql, ", %s", buf_cstr(&keys));
-	return rc;
-}
-
-static int fill(const struct duck_stage *s, int64_t buckets, struct err *err)
-{
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	(void)buf_addf(&sql, "CREATE TABLE %s.main.t AS ", s->db);
-	int rc = duck_stage_select(s, buckets, true, &sql, err);
-	return rc < 0 ? rc : duck_run(&s->t->session, buf_cstr(&sql), err);
-}
-
-static int list_pieces(struct duck_stage *s, struct err *err)
-{
-	autofree char *text = NULL;
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	(void)buf_adds(
-		&sql,
-		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p, e))), '[]') AS VARCHAR) "
-		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT), count(*), " PART ", ");
-	if (!duck_part_bounds(&sql, s->columns, json_object_get(s->output, "partitions")))
-		(void)buf_adds(&sql, "NULL");
-	(void)buf_addf(&sql, " FROM %s.main.t", s->db);
-	(void)buf_adds(&sql, " GROUP BY 1, 3 ORDER BY 1, 3) AS pieces(b, n, p, e)");
-	int rc = duck_value(&s->t->session, buf_cstr(&sql), &text, err);
-	if (rc < 0)
-		return rc;
-	json_error_t why;
-	s->pieces = json_loads(text ? text : "[]", 0, &why);
-	return s->pieces ? 0 : err_set(err, -EIO, "buckets: %s", why.text);
-}
-
-int duck_stage_open(struct duck_stage *s, int64_t buckets, struct err *err)
-{
-	static atomic_ulong counter;
-	(void)snprintf(s->db, sizeof(s->db), "stage%lu", atomic_fetch_add(&counter, 1));
-	autofree char *attach = xasprintf("ATTACH ':memory:' AS %s", s->db);
-	int rc = duck_run(&s->t->session, attach, err);
-	if (rc == 0)
-		rc = fill(s, buckets, err);
-	return rc < 0 ? rc : list_pieces(s, err);
-}
-
-void duck_stage_close(struct duck_stage *s)
-{
-	json_decref(s->pieces);
-	if (*s->db)
-		duck_detach(&s->t->session, s->db);
-}
-
-void duck_stage_piece(const struct duck_stage *s, const json_t *piece, struct buf *sql)
-{
-	const json_t *bucket = json_array_get(piece, 0);
-	const char *part = json_string_value(json_array_get(piece, 2));
-	(void)buf_addf(sql,
-	               "SELECT * EXCLUDE (\"__roost_bucket\", " PART
-	               ") FROM %s.main.t WHERE \"__roost_bucket\" = %" PRId64,
-	               s->db, (int64_t)json_integer_value(bucket));
-	if (!part)
-		return;
-	(void)buf_adds(sql, " AND " PART " = ");
-	duck_literal(sql, part);
-}
-
-void duck_stage_describe(const json_t *piece, json_t *answer)
-{
-	const char *text = json_string_value(json_array_get(piece, 2));
-	json_t *part = text ? json_loads(text, JSON_DECODE_ANY, NULL) : NULL;
-	if (part)
-		(void)json_object_set_new(answer, "partition", part);
-	if (json_is_array(json_array_get(piece, 3)))
-		(void)json_object_set(answer, "bounds", json_array_get(piece, 3));
+	return 0;
 }

@@ -46,7 +46,5 @@ json_t *plan_exact_call(enum plan_exact kernel, json_t *a, struct types_type a_t
 void plan_exact_rescale(enum plan_exact kernel, json_t *e, struct types_type from,
                         struct types_type to);
 bool plan_is_exact_call(const json_t *e);
-/* The same value from the functions of feature level 14, for a call whose operands are of that level. */
-json_t *plan_exact_fallback(const json_t *call);
 
 #endif

@@ -247,7 +247,7 @@ static int scan(struct scan *s, struct str sql, struct err *err)
 			return rc;
 	}
 	for (; s->p.rc == 0 && s->p.t.kind != SQL_TOK_END; sql_advance(&s->p)) {
-		if (s->out && s->modes & SQL_MODE_STANDARD && !(s->modes & SQL_STANDARD_NO_CALLS))
+		if (s->out && s->modes & SQL_MODE_STANDARD)
 			track_calls(s);
 		translate_token(s);
 		s->before_last = s->last;

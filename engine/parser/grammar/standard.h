@@ -12,8 +12,6 @@
 
 #include "engine/parser/dialect/lex.h"
 
-enum { SQL_STANDARD_NO_CALLS = 1 << 16 }; /* beside the modes: calls get no mark */
-
 /* modes: SQL_MODE_…. *sql may then lie in `to`, which must be empty. */
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err);
 /* Rejects PostgreSQL's JSON operators that start with #, which the lexer skips as comments. */

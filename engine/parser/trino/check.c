@@ -1,7 +1,6 @@
 /* Without a cluster: whether statements are translated, and what they become is parsed and allowed. Names and types are not known. */
 #include <fts.h>
 
-#include "engine/common/level.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/query/parse.h"
 #include "engine/parser/grammar/statement.h"
@@ -59,7 +58,6 @@ static void check_statement(struct check *c)
 	_cleanup_buf_ struct buf ours = BUF_INIT(SQL_TEXT_MAX);
 	struct err err = ERR_INIT;
 	const struct trino_options options = { .athena = c->athena,
-		                               .level = FEATURE_LEVEL_SUPPORTED,
 		                               .notes = &(struct trino_notes){ note, c } };
 	c->verdict = AS_IT_IS;
 	json_object_clear(c->reported);

@@ -345,7 +345,7 @@ static const char *formatted_cast(struct trino *p, const struct trino_call *c)
 static const char *special(struct trino *p, const struct trino_call *c)
 {
 	const struct str name = str_of(c->name);
-	const bool of_maps = p->exact && str_caseeqs(name, "map_concat");
+	const bool of_maps = str_caseeqs(name, "map_concat");
 	if ((of_maps || str_caseeqs(name, "concat")) && c->n) {
 		const char *e = c->args[0];
 		for (size_t i = 1; i < c->n; i++)
@@ -365,13 +365,12 @@ static const char *special(struct trino *p, const struct trino_call *c)
 		return TRINO_CALL(p, c->at, "date_format without %", c->args[0], c->args[1]);
 	if (str_caseeqs(name, "json_format") && c->n == 1 && c->args[0] == p->json.text)
 		return formatted_cast(p, c);
-	return p->exact ? trino_regexp(p, c) : NULL;
+	return trino_regexp(p, c);
 }
 
 const char *trino_listed_function(struct trino *p, const struct trino_call *c)
 {
-	const struct trino_row *r = p->exact ? trino_exact_row(c) : NULL,
-			       *guard = trino_find_row(guards, c);
+	const struct trino_row *r = trino_exact_row(c), *guard = trino_find_row(guards, c);
 	r = r ? r : trino_find_row(rows, c);
 	const struct plan_function *f = r ? NULL : plan_function(c->name);
 	bool syntax = strcasecmp(c->name, "coalesce") == 0 ||

@@ -1,4 +1,4 @@
-/* Translations to the executor's functions of feature level 20. From that level on, they precede those in functions.c. */
+/* Translations to the executor's own functions. They precede those in functions.c. */
 #include "engine/parser/trino/trino_priv.h"
 
 #define TEXTS "trino_for($1, CAST(NULL AS ARRAY<VARCHAR>), '', '')"

@@ -1,5 +1,4 @@
 /* Statements. Those that read or change rows are parsed; in the others only quotes, conditions and subqueries are translated. */
-#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/minus.h"
 #include "engine/parser/trino/trino_priv.h"
@@ -163,11 +162,9 @@ static int check_comments(struct trino *p)
 int trino_translate(struct str sql, const struct trino_options *options, struct buf *out,
                     struct err *err)
 {
-	struct trino p = { .sql = sql,
-		           .athena = options->athena,
-		           .exact = options->level >= META_LEVEL_20,
-		           .notes = options->notes,
-		           .err = err };
+	struct trino p = {
+		.sql = sql, .athena = options->athena, .notes = options->notes, .err = err
+	};
 	p.t = trino_peek(&p);
 	if (trino_is(p.t, "INSERT UPDATE DELETE MERGE") && check_comments(&p) < 0)
 		return SQL_ERR(1064);

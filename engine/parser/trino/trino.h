@@ -15,8 +15,6 @@ struct trino_notes { /* of what was translated, and of all that is missing */
 struct trino_options {
 	/* True in Athena's dialect, where a literal with a decimal point is a DOUBLE. */
 	bool athena;
-	/* The cluster's feature level, which limits the functions that the translation may use. */
-	int level;
 	const struct trino_notes *notes; /* may be NULL */
 };
 int trino_translate(struct str sql, const struct trino_options *options, struct buf *out,

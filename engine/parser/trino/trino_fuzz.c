@@ -1,4 +1,3 @@
-#include "engine/common/level.h"
 #include "engine/parser/trino/quoting.h"
 #include "engine/parser/trino/trino.h"
 
@@ -12,8 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct str rest = in, first;
 	(void)trino_check_quoting(in, size % 2, &err);
 	(void)trino_split(&rest, &first);
-	const struct trino_options options = { .athena = size % 2,
-		                               .level = size % 3 ? FEATURE_LEVEL_SUPPORTED : 0 };
+	const struct trino_options options = { .athena = size % 2 };
 	(void)trino_translate(in, &options, &out, &err);
 	return 0;
 }

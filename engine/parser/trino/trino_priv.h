@@ -24,7 +24,6 @@ struct trino {
 		const char *text, *operand;
 	} json;
 	bool athena;
-	bool exact; /* True if all nodes have the functions of feature level 20. */
 	const struct trino_notes *notes;
 	struct err *err;
 };

@@ -74,7 +74,7 @@ static const char *type_text(struct trino *p)
 /* Returns e, prepared for StarRocks' cast to that type (planner/bind/typed_trino_cast.c). */
 static const char *prepared(struct trino *p, const char *e, const struct type *to)
 {
-	return p->exact && strcmp(e, "NULL") != 0
+	return strcmp(e, "NULL") != 0
 	               ? trino_text(p, "trino_for(%s, CAST(NULL AS %s), '%s', %s)", e, to->text,
 	                            p->tries ? "try" : "", to->zoned ? "current_timezone()" : "''")
 	               : e;
@@ -93,8 +93,6 @@ const char *trino_as_text(struct trino *p, const char *e)
 static const char *as_char(struct trino *p, const char *text, const char *operand, const char *size)
 {
 	text = trino_text(p, "rtrim(left(%s, %s), ' ')", text, size);
-	if (!p->exact)
-		return text;
 	p->character.operand = operand;
 	p->character.size = size;
 	return p->character.text = trino_text(p, TRINO_DIFFERS("%s", "char"), text);
@@ -117,7 +115,7 @@ static const char *to_text(struct trino *p, size_t at, const char *e, const stru
 		return trino_text(p, "lower(%s)", text);
 	if (trino_is(to->name, "CHAR") && *to->size)
 		return as_char(p, text, e, to->size);
-	if (p->exact && e != p->timestamp.text && (*to->size || trino_is(to->name, "CHAR"))) {
+	if (e != p->timestamp.text && (*to->size || trino_is(to->name, "CHAR"))) {
 		text = trino_as_text(p, trino_text(p, "trino_noted(%s)", e));
 		return *to->size ? trino_text(p, "trino_cut(%s, %s)", text, to->size)
 		                 : trino_text(p, "trino_char(%s)", text);
@@ -151,7 +149,7 @@ const char *trino_with_digits(struct trino *p, const char *e, long digits)
 static const char *to_timestamp(struct trino *p, const char *e, const struct type *to)
 {
 	const long digits = *to->size ? strtol(to->size + 1, NULL, 10) : TRINO_USUAL_DIGITS;
-	if (p->exact && (!is_plain_time(e, true) || digits_of(e) > digits)) {
+	if ((!is_plain_time(e, true) || digits_of(e) > digits)) {
 		e = prepared(p, e, to);
 		if (digits < STORED_DIGITS)
 			e = trino_text(p, "trino_rounded(%s, %ld)", e, digits);
@@ -231,7 +229,7 @@ const char *trino_typed_literal(struct trino *p)
 		                  TRINO_CALL(p, t.name.at, "json_parse", text), text);
 	if (trino_is(t.name, "UUID"))
 		return trino_text(p, "lower(%s)", text);
-	if (p->exact && trino_is(t.name, "CHAR") && str_ends(str_of(text), " '"))
+	if (trino_is(t.name, "CHAR") && str_ends(str_of(text), " '"))
 		return trino_text(p, TRINO_DIFFERS("CAST(%s AS VARCHAR)", "char"), text);
 	const bool is_word =
 		trino_is(t.name, "BOOLEAN DOUBLE REAL") && !strpbrk(text, "0123456789");

@@ -1,6 +1,5 @@
 #include "engine/planner/query/correlated.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/translate/macro.h"
 #include "lib/base/mem.h"
@@ -98,8 +97,8 @@ json_t *plan_lower_correlated(json_t *subquery, int level)
 {
 	if (!plan_is_correlated(data_get(subquery, "subquery.node")))
 		return NULL;
-	const char *check = level < META_LEVEL_15 ? "(n) -> CAST(" SEVERAL " AS BOOLEAN)"
-	                                          : "(n) -> roost_invalid(" SEVERAL ", '')";
+	const char *check = !level ? "(n) -> CAST(" SEVERAL " AS BOOLEAN)"
+	                           : "(n) -> roost_invalid(" SEVERAL ", '')";
 	_cleanup_json_ json_t *copy = data_copy_changed(subquery, with_row_checks, check);
 	json_t *query = data_get(copy ? copy : subquery, "subquery.node");
 	/* For < and >, DuckDB compares with the minimum or maximum instead. */

@@ -2,7 +2,6 @@
 
 #include <float.h>
 
-#include "engine/catalog/state/level.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -186,7 +185,7 @@ static json_t *rounding_call(const char *name, json_t *arguments)
 	                     ast_new_cast(ast_new_function(name, arguments), "VARCHAR"));
 }
 
-/* Before level 14. A string that is valid JSON is embedded as it is. */
+/* For level 0, which the FE's parser can type. A string that is valid JSON is embedded as it is. */
 static json_t *construct_rounding(const json_t *call, const char *name, char opening)
 {
 	json_t *arguments = json_array();
@@ -285,7 +284,7 @@ json_t *plan_exact_json(const json_t *call, int level)
 		             { PLAN_JSON_ARRAY, "json_array", '[' },
 		             { PLAN_JSON_OF, "to_json", '=' } };
 	const struct str name = str_of(ast_str(call, "function_name"));
-	const bool exact = level >= META_LEVEL_14;
+	const bool exact = level != 0;
 	for (size_t i = 0; i < ARRAY_LEN(constructors); i++)
 		if (str_eqs(name, constructors[i].name))
 			return exact ? construct(call, constructors[i].opening)

@@ -1,6 +1,5 @@
 #include "engine/planner/query/kernels.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
@@ -154,38 +153,6 @@ static json_t *sketch_kernel(const json_t *call, const char *name)
 	return NULL;
 }
 
-/* The conversions of a TIME, for workers before level 16. */
-static json_t *earlier_time(const json_t *call, const char *name)
-{
-	static const char text[] = "(t) -> list_transform([t], n -> if(n < 0, '-', '') || "
-				   "roost_seconds_text(abs(n) // 1000000) || "
-				   "rtrim(rtrim(printf('.%06d', abs(n) % 1000000), '0'), '.'))[1]";
-	static const char micros[] =
-		"(t) -> list_transform([roost_duration(t)], s -> roost_time_to_sec(s) * 1000000 + "
-		"if(starts_with(s, '-'), -1, 1) * CAST(left(split_part(s, '.', 2) || '000000', 6) "
-		"AS BIGINT))[1]";
-	const char *macro = strcmp(name, "roost_duration_text") == 0     ? text
-	                    : strcmp(name, "roost_duration_micros") == 0 ? micros
-	                                                                 : NULL;
-	return macro ? sql_macro(macro, json_pack("[o]", ast_arg(call, 0))) : NULL;
-}
-
-/* Workers before level 20 divide to six places or more. Only Trino's dialect asks for fewer. */
-static json_t *earlier_quotient(const json_t *call, const char *name)
-{
-	enum { LEAST_PLACES = 6 };
-	static const char prefix[] = "roost_divide_";
-	int64_t scale = 0;
-	if (!str_starts(str_of(name), prefix) ||
-	    str_to_i64(str_of(name + strlen(prefix)), &scale) < 0 || scale >= LEAST_PLACES)
-		return NULL;
-	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, (int)scale);
-	json_t *longer = ast_alias(json_deep_copy(call), "");
-	json_object_set_new(longer, "function_name",
-	                    json_sprintf("%s%d", prefix, (int)scale + LEAST_PLACES));
-	return ast_new_cast(longer, type);
-}
-
 /* Decimals above 38 digits are summed as unscaled integers, and only the total is formatted. */
 static json_t *wide_sum_kernel(const json_t *call)
 {
@@ -208,33 +175,27 @@ static json_t *implementation(json_t *node, int level)
 	if (months)
 		return months;
 	if (plan_is_exact_call(node))
-		return level && level < META_LEVEL_15 ? plan_exact_fallback(node) : NULL;
-	json_t *time = level && level < META_LEVEL_16 ? earlier_time(node, name) : NULL;
-	if (time)
-		return time;
-	json_t *quotient = level && level < META_LEVEL_20 ? earlier_quotient(node, name) : NULL;
-	if (quotient)
-		return quotient;
+		return NULL;
 	json_t *json = plan_exact_json(node, level);
-	if (json || level < META_LEVEL_14)
+	if (json || !level)
 		return json;
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)
 		if (strcmp(name, k->name) == 0)
 			return call_kernel(k, node);
-	if (level >= META_LEVEL_16 && strcmp(name, "roost_decimal_sum") == 0)
+	if (strcmp(name, "roost_decimal_sum") == 0)
 		return wide_sum_kernel(node);
 	if (strcmp(name, "~~") == 0)
 		return pushable_like(node);
 	const bool filter = strcmp(name, "list_filter") == 0;
 	if (filter || strcmp(name, "list_transform") == 0)
 		return range_kernel(node, filter);
-	if (level >= META_LEVEL_16 && json_object_get(node, PLAN_DROPS_PLACES))
+	if (json_object_get(node, PLAN_DROPS_PLACES))
 		return fit_kernel(node);
-	if (level >= META_LEVEL_16 && json_object_get(node, PLAN_SUMMED_PLACES))
+	if (json_object_get(node, PLAN_SUMMED_PLACES))
 		return summand_kernel(node);
 	if (ast_is(node, "CAST"))
 		return integer_kernel(node);
-	return level >= META_LEVEL_15 ? sketch_kernel(node, name) : NULL;
+	return sketch_kernel(node, name);
 }
 
 json_t *plan_lower(json_t *tree, int level)

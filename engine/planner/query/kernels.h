@@ -1,5 +1,5 @@
 /* The last pass over a bound tree. It chooses the implementation of each call for a feature level: its body (parser/ast/call.h), a faster
- * function of executor/functions/kernels.c, the exact JSON of exact_json.h, or what older workers have in place of a decimal kernel.
+ * function of executor/functions/kernels.c, or the exact JSON of exact_json.h.
  *
  * Partition pruning and view matching read the tree before it. Stored digests cover the bodies, but no choice of a level. Thread: any. */
 #ifndef ROOST_ENGINE_PLANNER_QUERY_KERNELS_H

@@ -31,7 +31,6 @@ struct coord_node { /* a worker that this query may use */
 	int threads;    /* The threads of the node's executors, or 0 if unknown. */
 	int64_t memory; /* The node's memory for queries, or 0 if unknown. */
 	bool spot;
-	bool delete_lists; /* it accepts them (common/exec/delete_lists.h) */
 };
 
 struct coord_task {

@@ -201,31 +201,6 @@ static void add_number(const struct coord_stage *s, const struct run_task *t, js
 		json_pack("{s:s}", "order", data_is(s->form, "order", "none") ? "none" : "inner"));
 }
 
-/* For a worker before 0.4.1. */
-static int expand_deletes(json_t *inputs, struct err *err)
-{
-	DATA_EACH(input, inputs) {
-		const json_t *lists = json_object_get(input, EXEC_DELETE_LISTS);
-		_cleanup_json_ json_t *objects = NULL;
-		if (!lists)
-			continue;
-		if (data_json_parse(data_str(json_object_get(input, "objects")), &objects, err) <
-		            0 ||
-		    exec_deletes_expand(lists, objects, err) < 0)
-			return err_cause(
-				err, RPC_CAUSE_LIMIT,
-				err_set(err, SQL_ERR(1105),
-			                "Cannot read table '%s' on a node of an earlier release: "
-			                "%s; finish the upgrade or compact the table",
-			                data_text(input, "lake.table"), err->msg));
-		json_t *copy = json_copy(input);
-		(void)json_object_del(copy, EXEC_DELETE_LISTS);
-		json_object_set(copy, "objects", objects);
-		json_array_set_new(inputs, input_at, copy);
-	}
-	return 0;
-}
-
 char *coord_request(const struct run *r, struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
@@ -247,8 +222,6 @@ char *coord_request(const struct run *r, struct run_task *t)
 		json_object_set_new(all, "operators_ms", json_integer(left > 0 ? left : 0));
 	}
 	_cleanup_json_ json_t *inputs = json_copy(s->tasks[t->task].inputs);
-	if (!r->d->nodes[t->node].delete_lists && expand_deletes(inputs, r->err) < 0)
-		return NULL;
 	for (size_t i = 0; i < s->n_links; i++)
 		json_array_append_new(inputs, exchange_input(r, t, &s->links[i]));
 	if (r->d->cached.input && t->stage + 1 == r->d->n_stages)

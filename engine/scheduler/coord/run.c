@@ -356,12 +356,10 @@ static int task_refused(struct run *r, struct run_task *t)
 	message = message ? message : "no message";
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
 	const bool missed = strcmp(code, EXEC_E_CHUNK) == 0;
-	/* A worker that was replaced by an older release finds the task malformed. */
-	if (t->chunked.bytes && (missed || (strcmp(code, RPC_E_INTERNAL) == 0 &&
-	                                    !data_get_bool(e, "retryable", false)))) {
+	if (t->chunked.bytes && missed) {
 		coord_chunks_forget(coord_chunks(r->c), r->d->nodes[t->node].rpc);
 		t->plain = true;
-		t->attempts -= missed; /* it has not begun */
+		t->attempts--; /* it has not begun */
 		return 0;
 	}
 	if (data_get_int(e, "cause", 0) == RPC_CAUSE_LAKE) /* a damaged file is no outage */

@@ -7,6 +7,7 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta.h"
+#include "engine/cluster/nodes/upgrade.h"
 #include "engine/cluster/backup/backup.h"
 #include "engine/cluster/backup/reclaim.h"
 #include "engine/cluster/nodes/cluster.h"
@@ -105,7 +106,6 @@ static int open_catalog(struct fe *fe, struct err *err)
 		                          .query_port = (int)fe->conf.query_port,
 		                          .rpc_port = (int)fe->conf.rpc_port,
 		                          .start_ts = clock_real_ms(),
-		                          .tls_required = fe->conf.fe_tls_required,
 		                          .label_keep_ms = 1000 * fe->conf.label_keep_s,
 		                          .election_timeout_ms = fe->conf.election_timeout_ms,
 		                          .level_hold = (int)fe->conf.level_hold,
@@ -119,6 +119,11 @@ static int open_catalog(struct fe *fe, struct err *err)
 	                 : 0;
 	if (rc == 0)
 		rc = meta_open_as(&meta, &fe->meta, err);
+	const struct cluster_config heartbeats = { .meta = fe->meta,
+		                                   .token_file = fe->token_file,
+		                                   .fe_rpc = fe->fe_rpc };
+	if (rc == 0)
+		rc = cluster_reach_min_level(&heartbeats, is_stop_requested, err);
 	if (rc == 0)
 		fe->reseal = sql_reseal_start(fe->meta, fe->conf.key_file);
 	if (rc == 0)
@@ -151,6 +156,9 @@ static int open_audit(struct fe *fe, struct err *err)
 
 static int start_ground(struct fe *fe, struct err *err)
 {
+	struct buf rpc = BUF_INIT(1024);
+	(void)http_host_port(fe->conf.fe_host, (int)fe->conf.rpc_port, &rpc);
+	fe->fe_rpc = buf_take(&rpc);
 	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
 	fe_configure_access(fe);
 	if (getenv("ROOST_AWAIT_RESTORE"))
@@ -164,9 +172,6 @@ static int start_ground(struct fe *fe, struct err *err)
 		rc = admit_new(&fe->admit, err);
 	if (rc < 0)
 		return rc;
-	struct buf rpc = BUF_INIT(1024);
-	(void)http_host_port(fe->conf.fe_host, (int)fe->conf.rpc_port, &rpc);
-	fe->fe_rpc = buf_take(&rpc);
 	struct cluster_config cluster = { .meta = fe->meta,
 		                          .token_file = fe->token_file,
 		                          .fe_rpc = fe->fe_rpc,

@@ -4,7 +4,6 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/records.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/server/http/workbench.h"
@@ -53,8 +52,7 @@ static int submit(struct meta *m, enum meta_command command, const char *key, js
 	                   NULL, err);
 }
 
-static int check(struct meta *m, const char *name, const char *database, const char *sql,
-                 struct err *err)
+static int check(const char *name, const char *database, const char *sql, struct err *err)
 {
 	if (!*name || strlen(name) > NAME_BYTES || strlen(database) > META_NAME_MAX || !sql ||
 	    strlen(sql) > SQL_BYTES)
@@ -63,9 +61,7 @@ static int check(struct meta *m, const char *name, const char *database, const c
 		               NAME_BYTES, SQL_BYTES);
 	if (sql_has_credential(str_of(sql)))
 		return err_set(err, -EINVAL, "Cannot save a query that contains a password or key");
-	return meta_level_reached(m, META_LEVEL_13)
-	               ? 0
-	               : err_set(err, -EAGAIN, "Cannot save queries until the upgrade is complete");
+	return 0;
 }
 
 static int save(struct owner *o, struct str body, struct err *err)
@@ -75,7 +71,7 @@ static int save(struct owner *o, struct str body, struct err *err)
 		return -EINVAL;
 	const char *name = data_text(request, "name"), *database = data_text(request, "database"),
 		   *sql = data_get_str(request, "sql");
-	if (check(o->meta, name, database, sql, err) < 0)
+	if (check(name, database, sql, err) < 0)
 		return err->code;
 	_cleanup_json_ json_t *orphans = meta_definitions_where(
 		o->meta, META_SAVED_QUERY, REMOVED_AT_ONCE, is_orphan, o->meta);

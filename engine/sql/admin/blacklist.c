@@ -1,5 +1,4 @@
 /* ADD, DELETE and SHOW BACKEND | COMPUTE NODE BLACKLIST. The columns are StarRocks'. */
-#include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
@@ -9,9 +8,6 @@
 int sql_run_blacklist(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                       struct err *err)
 {
-	if (!meta_level_reached(s->server->meta, META_LEVEL_15))
-		return err_set(err, SQL_ERR(1235),
-		               "The blacklist needs feature level 15; finish the upgrade first");
 	DATA_EACH(id, st->payload) {
 		struct cluster_node node;
 		if (!cluster_node(s->server->cluster, json_integer_value(id), &node) ||

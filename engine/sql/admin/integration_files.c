@@ -84,9 +84,9 @@ static int apply(struct meta *m, const char *kind, const char *name, struct err 
 			      *d = meta_definition(m, kind, str_of(name));
 	json_t *properties = json_object_get(is, "properties");
 	if (read_properties(kind, name, properties, err) < 0 ||
-	    auth_integration_check(m, kind, name, properties, err) < 0)
+	    auth_integration_check(kind, name, properties, err) < 0)
 		return err->code;
-	if (meta_secret_enabled(m))
+	if (meta_secret_enabled())
 		sql_seal_definition(is);
 	if (json_equal(is, json_object_get(d, "is")))
 		return 0;

@@ -7,7 +7,6 @@
 #include "engine/catalog/auth/directory.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
 #include "engine/common/background/pool.h"
 #include "engine/sql/admin/integration_files.h"
@@ -143,7 +142,7 @@ static int64_t follow_directories(void *arg)
 	struct sql_leavers *l = arg;
 	struct meta *m = l->server->meta;
 	_cleanup_json_ json_t *before = TAKE_PTR(l->settings);
-	if (!meta_leads(m) || !meta_level_reached(m, META_LEVEL_18)) {
+	if (!meta_leads(m)) {
 		map_free(l->progress);
 		l->progress = map_new(free);
 		return TICK_MS;

@@ -1,6 +1,5 @@
 #include "engine/sql/admin/repository.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/points.h"
 #include "engine/common/s3/identity.h"
@@ -140,10 +139,6 @@ static int alter(struct sql_session *s, const struct sql_statement *st, const js
 	struct meta *m = s->server->meta;
 	_cleanup_json_ json_t *d = meta_definition(m, META_REPOSITORY, str_of(st->name)),
 			      *settings = NULL;
-	if (!meta_level_reached(m, META_LEVEL_13))
-		return err_set(
-			err, SQL_ERR(1235),
-			"Continuous backup requires that the upgrade of the cluster is finalized");
 	if (data_get_bool(d, "is.read_only", false))
 		return err_set(err, SQL_ERR(1064), "Repository %s is read only", st->name);
 	if (parse_settings(st->steps, data_get(d, "is.continuous"), &settings, err) < 0)

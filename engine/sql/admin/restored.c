@@ -139,6 +139,5 @@ void sql_restored_prepare(struct meta *m, json_t *snapshot)
 		         (data_get(entry, "is.schedule") || !data_get_int(entry, "is.ended", 0)))
 			(void)data_set(entry, "is.suspended", json_true());
 	}
-	if (meta_level_reached(m, META_LEVEL_13))
-		add_ancestor(snapshot, catalog);
+	add_ancestor(snapshot, catalog);
 }

@@ -230,12 +230,8 @@ static int parse_retention(const struct job *j, json_t **ret, struct err *err)
 	if (sql_repository_number(p, "keep", &keep, err) < 0 ||
 	    sql_repository_number(p, "retention_second", &seconds, err) < 0)
 		return err->code;
-	if (meta_level_reached(j->work.meta, META_LEVEL_13))
-		*ret = json_pack("{s:s, s:I, s:I}", "series", data_text(p, "series"), "keep",
-		                 (json_int_t)keep, "seconds", (json_int_t)seconds);
-	else
-		sql_warn(j->s, 1618,
-		         "Retention is ignored until the upgrade of the cluster is finalized");
+	*ret = json_pack("{s:s, s:I, s:I}", "series", data_text(p, "series"), "keep",
+	                 (json_int_t)keep, "seconds", (json_int_t)seconds);
 	return 0;
 }
 

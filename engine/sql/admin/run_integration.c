@@ -1,6 +1,5 @@
 /* CREATE, ALTER and DROP of security integrations and group providers. */
 #include "engine/catalog/auth/integration.h"
-#include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/admin/integration_files.h"
 #include "engine/sql/session/authorize.h"
@@ -11,7 +10,7 @@
 static int create(struct sql_session *s, const struct sql_statement *st, const char *kind,
                   json_t *given, struct err *err)
 {
-	if (auth_integration_check(s->server->meta, kind, st->name, given, err) < 0)
+	if (auth_integration_check(kind, st->name, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_DEFINE,
 	                          json_pack("{s:s, s:s, s:b, s:{s:O}}", "kind", kind, "name",
@@ -31,7 +30,7 @@ static int alter(struct sql_session *s, const char *name, const char *kind, json
 	json_object_update(merged, given);
 	if (!data_is(merged, "type", data_text(stored, "type")))
 		return err_set(err, SQL_ERR(1064), "Cannot change the type of %s '%s'", kind, name);
-	if (auth_integration_check(s->server->meta, kind, name, merged, err) < 0 ||
+	if (auth_integration_check(kind, name, merged, err) < 0 ||
 	    sql_check_new_address(stored, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_REDEFINE,
@@ -76,9 +75,6 @@ int sql_run_integration(struct sql_session *s, const struct sql_statement *st,
 	json_t *given = json_object_get(st->payload, "properties");
 	if (sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(SECURITY), err) < 0)
 		return err->code;
-	if (!meta_level_reached(s->server->meta, META_LEVEL_18))
-		return err_set(err, SQL_ERR(1235),
-		               "Cannot use a %s until the upgrade to format 18 is complete", kind);
 	if (sql_integration_files_define(kind, st->name))
 		return err_set(err, SQL_ERR(1064),
 		               "Cannot change %s '%.200s' with SQL: change its Secret, or its "

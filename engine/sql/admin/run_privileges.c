@@ -5,7 +5,6 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/auth/authenticate.h"
 #include "engine/catalog/auth/jwt.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/admin/execute_as.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/catalog/auth/accounts.h"
@@ -72,13 +71,9 @@ static int check_privileges(struct sql_session *s, const struct sql_rights *r, s
 	return 0;
 }
 
-static int check_jwt(struct sql_session *s, const struct sql_rights *r, struct err *err)
+static int check_jwt(const struct sql_rights *r, struct err *err)
 {
 	_cleanup_json_ json_t *settings = NULL;
-	if (!meta_level_reached(s->server->meta, META_LEVEL_13))
-		return err_set(
-			err, SQL_ERR(1235),
-			"Cannot use authentication_jwt until the upgrade to format 13 is complete");
 	return auth_jwt_settings(str_of(r->password + strlen(META_BY_JWT)), &settings, err) < 0 ||
 	                       auth_jwt_check_scoped(settings, err) < 0
 	               ? err_set(err, SQL_ERR(1064), "Invalid authentication_jwt: %s", err->msg)
@@ -118,25 +113,12 @@ static int check_logins(struct sql_session *s, const struct sql_rights *r, struc
 			rc = check_integration(s, user, r->password + strlen(META_BY_INTEGRATION),
 			                       err);
 		else if (names_jwt(r))
-			rc = check_jwt(s, r, err);
+			rc = check_jwt(r, err);
 		else if (!r->hashed)
 			rc = sql_password_check(s->server, made ? "" : user,
 			                        r->password ? r->password : "", err);
 	}
 	return rc;
-}
-
-static int check_level(struct sql_session *s, const json_t *right, enum meta_on on, struct err *err)
-{
-	bool needs_18 = META_ON_POLICIES & 1U << on;
-	DATA_EACH(words, json_object_get(right, "may"))
-		needs_18 |= (META_MAY_SINCE_18 & 1ULL << meta_right_called(data_str(words).p)) != 0;
-	const int level = on == META_ON_ROLE ? META_LEVEL_20 : needs_18 ? META_LEVEL_18 : 0;
-	return level && !meta_level_reached(s->server->meta, level)
-	               ? err_set(err, SQL_ERR(1235),
-	                         "This privilege needs feature level %d; finish the upgrade first",
-	                         level)
-	               : 0;
 }
 
 static int check_policy(struct sql_session *s, const json_t *right, enum meta_on on,
@@ -160,8 +142,6 @@ static int check_named(struct sql_session *s, const json_t *right, struct err *e
 	const char *name = data_get_str(right, "name");
 	enum meta_on on = meta_on_called(str_of(data_get_str(right, "on")).p);
 	struct meta_group group;
-	if (check_level(s, right, on, err) < 0)
-		return err->code;
 	if (META_ON_POLICIES & 1U << on)
 		return check_policy(s, right, on, err);
 	if (!name || !(META_ON_NAMED & 1U << on))
@@ -207,9 +187,6 @@ static int default_roles(struct sql_session *s, const struct sql_rights *r, stru
 static int lock_users(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	char hash[SQL_PASSWORD_HASH_MAX];
-	if (!meta_level_reached(s->server->meta, META_LEVEL_18))
-		return err_set(err, SQL_ERR(1235),
-		               "Cannot lock accounts until the upgrade to format 18 is complete");
 	for (size_t i = 0; i < r->names.n; i++) {
 		const char *user = r->names.v[i];
 		if (r->lock && strcmp(user, "root") == 0)

@@ -1,17 +1,16 @@
 /* SUBMIT TASK, ALTER TASK, DROP TASK, CREATE TEMPORARY DATABASE. */
 #include <ctype.h>
 
+#include "engine/parser/grammar/standard.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/variables.h"
-#include "engine/sql/session/escapes.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/jobs/schedule.h"
 #include "engine/sql/session/vars.h"
 #include "lib/data/json.h"
@@ -55,10 +54,7 @@ static int check_step(struct sql_session *s, const char *sql, unsigned modes, bo
 	if (rc < 0)
 		return rc;
 	if (st->kind == SQL_STATEMENT_EXPIRE_SNAPSHOTS)
-		return meta_level_reached(s->server->meta, META_LEVEL_17)
-		               ? sql_may_run(s, st, err)
-		               : err_set(err, SQL_ERR(1235),
-		                         "expire_snapshots in a task requires feature level 17");
+		return sql_may_run(s, st, err);
 	if (st->kind != SQL_STATEMENT_INSERT &&
 	    (!st->create || !st->create->query.p || st->create->refresh))
 		return err_set(err, SQL_ERR(1064),
@@ -83,10 +79,6 @@ static int add_schedule(struct sql_session *s, const struct sql_statement *st, j
 	const char *start = data_text(st->payload, "start");
 	time_t now = (time_t)(clock_real_ms() / 1000);
 	int64_t slot = 0;
-	if (!meta_level_reached(s->server->meta, META_LEVEL_13))
-		return err_set(err, SQL_ERR(1235),
-		               "SUBMIT TASK ... SCHEDULE requires that the upgrade of the cluster "
-		               "is finalized");
 	if (sql_schedule_start(start, now, &when, err) < 0 ||
 	    sql_schedule_slot(&when, now, &slot, err) < 0)
 		return err->code;
@@ -126,14 +118,13 @@ static int add_variables(struct sql_session *s, const json_t *given, json_t *is,
 }
 
 /* The property session.sql_mode applies to the steps' text, too. */
-static int translate_steps(const struct sql_session *s, const struct sql_statement *st,
-                           struct err *err)
+static int translate_steps(const struct sql_statement *st, struct err *err)
 {
 	const unsigned modes = given_modes(st, 0);
 	DATA_EACH(step, st->steps) {
 		_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 		struct str sql = data_str(step);
-		if (sql_mode_translate(s, &sql, modes, &translated, err) < 0)
+		if (sql_standard_translate(&sql, modes, &translated, err) < 0)
 			return err->code;
 		(void)json_string_setn(step, sql.p, sql.len);
 	}
@@ -148,7 +139,7 @@ int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct
 	                               : xasprintf("task-%s", sql_session_context(s).query_id);
 	bool repeats = json_object_get(st->payload, "refresh") != NULL;
 	const unsigned modes = given_modes(st, sql_session_context(s).modes);
-	if (translate_steps(s, st, err) < 0)
+	if (translate_steps(st, err) < 0)
 		return err->code;
 	DATA_EACH(step, st->steps)
 		if (check_step(s, json_string_value(step), modes, repeats, err) < 0)
@@ -178,9 +169,6 @@ int sql_run_drop_task(struct sql_session *s, const struct sql_statement *st, str
 	json_int_t id =
 		sql_is_operator(s) || sql_task_is_own(s, d) ? data_get_int(d, "id", -1) : -1;
 	s->skipped = id < 0;
-	if (st->payload && !meta_level_reached(s->server->meta, META_LEVEL_13))
-		return err_set(err, SQL_ERR(1235),
-		               "ALTER TASK requires that the upgrade of the cluster is finalized");
 	int rc = sql_session_submit(s, META_REDEFINE,
 	                            json_pack("{s:s, s:s, s:I, s:b, s:O*}", "kind", SQL_TASK,
 	                                      "name", st->name, "id", id, "if_exists",

@@ -1,7 +1,6 @@
 /* The attachments of external tables, which are stored under their names. */
 #include "engine/catalog/state/apply/guard.h"
 #include "engine/catalog/state/external_case.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/formats/field.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/external/lake.h"
@@ -148,7 +147,7 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 		return err->code;
 	json_t *policies = json_object_get(table, "policies");
 	const enum owner owner = x ? owner_of(s, old, db, name, x->table) : THIS_TABLE;
-	if (x && meta_level_reached(s->server->meta, META_LEVEL_19))
+	if (x)
 		note_field_ids(policies, old, owner, x->table);
 	DATA_EACH(step, x ? steps : NULL)
 		if (data_get(step, "detach.column"))
@@ -193,9 +192,6 @@ int sql_policies_external_dropped(struct sql_session *s, const char *db, const c
 	DATA_EACH(command, commands)
 		if (sql_session_submit(s, META_ALTER_TABLE, json_incref(command), err) < 0)
 			return err->code;
-	sql_policies_warn_unprotected(s, db, name);
-	if (!meta_level_reached(s->server->meta, META_LEVEL_19))
-		return store(s, db, name, old, NULL, 0, err);
 	DATA_EACH(a, data_get_bool(old, "is.dropped", false) ? NULL : policies) {
 		_cleanup_json_ json_t *is = sql_policy_get(s, a);
 		json_object_set_new(a, "inherited", json_true());
@@ -239,17 +235,6 @@ int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, 
 }
 
 /* == ALTER TABLE ============================================================================================= */
-/* Below feature level 19, an attachment has no field IDs, and a name loses its policies with its table. */
-static int check_level(struct sql_session *s, const char *name, struct err *err)
-{
-	return meta_level_reached(s->server->meta, META_LEVEL_19)
-	               ? 0
-	               : err_set(err, SQL_ERR(1235),
-	                         "Renaming table '%.200s' or changing its columns needs feature "
-	                         "level 19, because it has policies; complete the upgrade first",
-	                         name);
-}
-
 static int store_if_changed(struct sql_session *s, const char *db, const char *name,
                             const json_t *old, json_t *policies, struct err *err)
 {
@@ -280,7 +265,7 @@ int sql_policies_pin_external(struct sql_session *s, const char *db, const char 
 	if (!json_array_size(policies))
 		return 0;
 	note_field_ids(policies, old, owner_of(s, old, db, name, t), t);
-	if (check_level(s, name, err) < 0 || store_if_changed(s, db, name, old, policies, err) < 0)
+	if (store_if_changed(s, db, name, old, policies, err) < 0)
 		return err->code;
 	sql_policies_fit_external(policies, t->fields, t->metadata);
 	DATA_EACH(a, policies)
@@ -307,8 +292,6 @@ int sql_policies_copy_external(struct sql_session *s, const char *db, const char
 			      *earlier = json_deep_copy(data_get(old, "is.policies"));
 	if (!json_array_size(policies))
 		return 0;
-	if (check_level(s, from, err) < 0)
-		return err->code;
 	if (data_get_bool(source, "is.dropped", false))
 		remove_dropped_policies(s, policies);
 	if (data_get_bool(old, "is.dropped", false))

@@ -10,7 +10,6 @@
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/metastore/properties.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/conf/aws.h"
 #include "engine/common/jdbc/jdbc.h"
 #include "engine/parser/dialect/redact.h"
@@ -25,9 +24,6 @@ enum { NAME_LONGEST = 64 };
 static int check_jdbc(struct sql_session *s, const json_t *given, const struct metastore *m)
 {
 	_cleanup_json_ json_t *ignored = json_array();
-	if (!meta_level_reached(s->server->meta, META_LEVEL_13))
-		return err_set(m->err, -ENOTSUP,
-		               "JDBC catalogs need feature level 13; complete the upgrade first");
 	if ((json_object_get(given, "jdbc_uri") || json_object_get(given, "type")) &&
 	    !json_object_get(given, "password"))
 		return err_set(m->err, -EINVAL,
@@ -37,17 +33,6 @@ static int check_jdbc(struct sql_session *s, const json_t *given, const struct m
 	DATA_EACH(name, ignored)
 		sql_warn_ignored(s, "The JDBC parameter", json_string_value(name));
 	return rc;
-}
-
-/* An FE of an earlier release would ignore the property, and read with the catalog's own keys. */
-static int check_lake_formation(struct sql_session *s, const struct metastore *m)
-{
-	return metastore_uses_lake_formation(m) &&
-	                       !meta_level_reached(s->server->meta, META_LEVEL_20)
-	               ? err_set(m->err, -ENOTSUP,
-	                         "Lake Formation needs feature level 20; complete the upgrade "
-	                         "first")
-	               : 0;
 }
 
 /* Any header may be a secret, so a new address gets only those that the statement repeats. The others are returned, emptied. */
@@ -110,8 +95,7 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 	if (!old && st->command != META_DEFINE)
 		return 0;
 	json_t *given = data_get(st->payload, "is.properties");
-	if (metastore_open(&m) < 0 || check_lake_formation(s, &m) < 0 ||
-	    (m.kind == &metastore_jdbc && check_jdbc(s, given, &m) < 0))
+	if (metastore_open(&m) < 0 || (m.kind == &metastore_jdbc && check_jdbc(s, given, &m) < 0))
 		return err_set(err, SQL_ERR(1064), "Catalog %s: %s", st->name, err->msg);
 	warn_of_endpoints(s, &m);
 	_cleanup_json_ json_t *names = data_keys(given);

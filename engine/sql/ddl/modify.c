@@ -3,7 +3,6 @@
 #include <regex.h>
 
 #include "engine/catalog/meta/txn.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/exchange/format.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
@@ -102,20 +101,9 @@ static int check_cast(struct modify *m)
 	return 0;
 }
 
-static int need_expressions(const struct modify *m)
-{
-	if (meta_level_reached(m->s->server->meta, META_LEVEL_15))
-		return 0;
-	return err_set(m->err, SQL_ERR(1064),
-	               "Can not change column '%.200s' to %.100s before feature level 15",
-	               m->old->name, m->declared);
-}
-
 /* Where the executor's cast differs, older files are read through Roost's CAST (catalog/state/column_history.c). */
 static int change_by_expression(struct modify *m)
 {
-	if (need_expressions(m) < 0)
-		return m->err->code;
 	if (types_sketch_named(m->old->declared))
 		return refuse(m);
 	bool from_json = types_kind_declared(m->old->declared) == TYPES_JSON; /* read as its text */
@@ -162,9 +150,7 @@ static int check_kept_default(const struct modify *m, const char *pattern)
 static int change_from_text(struct modify *m)
 {
 	const struct types_type to = types_parse(m->type);
-	bool by_expression =
-		types_is_decimal(to) ||
-		(types_is_time(to) && meta_level_reached(m->s->server->meta, META_LEVEL_15));
+	bool by_expression = types_is_decimal(to) || types_is_time(to);
 	autofree char *pattern = pattern_of(to, by_expression);
 	if (!pattern)
 		return refuse(m);
@@ -324,8 +310,7 @@ int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_
 	json_object_set_new(step, "was", json_string(old.type));
 	if (!json_object_get(column, "type") && inherit_type(&old, column, err) < 0)
 		return err->code;
-	if (sql_sketch_column_modify(&old, step, meta_level(s->server->meta), err) < 0 ||
-	    inherit(t, &old, step, err) < 0)
+	if (sql_sketch_column_modify(&old, step, err) < 0 || inherit(t, &old, step, err) < 0)
 		return err->code;
 	if (old.generated || json_object_get(column, "generated"))
 		return 0;

@@ -22,8 +22,6 @@ json_t *sql_protected_name(struct sql_session *s, const char *db, const char *na
 /* Applies the steps of CREATE TABLE under a protected name. They replace inherited attachments as in ALTER TABLE. `name` and `steps` may be
  * NULL. */
 void sql_policies_settle(struct sql_session *s, const json_t *name, const json_t *steps);
-/* Warns before a table loses its name, if the feature level cannot protect the name. */
-void sql_policies_warn_unprotected(struct sql_session *s, const char *db, const char *name);
 
 /* external_policies.c. Applies steps to an external table, and stores the result. */
 int sql_policies_change_external(struct sql_session *s, const char *db, const char *name,

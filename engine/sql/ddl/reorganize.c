@@ -14,7 +14,6 @@
 #include "engine/sql/session/binding.h"
 #include "engine/catalog/state/apply/guard.h"
 #include "engine/catalog/state/external.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/load_job.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
@@ -26,10 +25,10 @@ struct table { /* as it was at one moment */
 	const char *db, *name;
 	json_t *definition, *staged; /* staged: that of its temporary partitions, or NULL */
 	json_int_t id, version, schema;
-	json_t *guard, *original; /* the second: whole_definition() */
-	json_t *places;           /* the replicas of its tablets */
-	bool fits;                /* meta_staging_fits() */
-	bool numbered;            /* it has an AUTO_INCREMENT column */
+	json_t *guard;
+	json_t *places; /* the replicas of its tablets */
+	bool fits;      /* meta_staging_fits() */
+	bool numbered;  /* it has an AUTO_INCREMENT column */
 	struct err *err;
 };
 
@@ -39,7 +38,6 @@ static void table_clear(struct table *t)
 	json_decref(t->staged);
 	json_decref(t->places);
 	json_decref(t->guard);
-	json_decref(t->original);
 }
 
 /* Unlike a copy made by LIKE, it includes the automatic partitions. */
@@ -52,20 +50,11 @@ static json_t *definition_of(const struct meta_table *t)
 	return definition;
 }
 
-static json_t *whole_definition(struct meta *m, const struct meta_table *t)
-{
-	const struct meta_table *staging = meta_staging(m, t);
-	return json_pack("[o, o?]", definition_of(t), staging ? definition_of(staging) : NULL);
-}
-
-/* Under the read lock. Below feature level 16 there are no definition versions. */
+/* Under the read lock. */
 static bool is_redefined(struct meta *m, const struct table *t)
 {
 	const struct meta_table *now = meta_table_by_id(m, t->id);
-	if (!t->original)
-		return now && now->definition != data_get_int(t->guard, "definition", 0);
-	_cleanup_json_ json_t *definition = now ? whole_definition(m, now) : NULL;
-	return now && !json_equal(definition, t->original);
+	return now && now->definition != data_get_int(t->guard, "definition", 0);
 }
 
 static int table_read(struct table *t, const struct sql_statement *st)
@@ -91,7 +80,6 @@ static int table_read(struct table *t, const struct sql_statement *st)
 	t->schema = now->schema;
 	t->numbered = meta_auto_column(now) != NULL;
 	t->guard = meta_guard(now->id, now->definition);
-	t->original = meta_level_reached(m, META_LEVEL_16) ? NULL : whole_definition(m, now);
 	return sql_binding_table(t->s->binding, now, t->err);
 }
 

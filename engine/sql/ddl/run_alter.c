@@ -14,7 +14,6 @@
 #include "engine/sql/jobs/retention.h"
 #include "engine/common/types/defaults.h"
 #include "engine/sql/session/settings.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/partition/partition_unit.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/ddl/bounds.h"
@@ -246,7 +245,7 @@ static int compile_steps(struct alter *a)
 			rc = sql_retention_check(a->s->server, definition,
 			                         json_object_get(step, "properties"), a->err);
 		if (rc == 0 && data_is(step, "do", "add"))
-			rc = sql_sketch_column_add(a->s->server->meta, column, a->err);
+			rc = sql_sketch_column_add(column, a->err);
 		if (rc == 0)
 			rc = sql_expression_compile(a->s, columns, data_text(column, "declared"),
 			                            json_object_get(column, "generated"), a->err);
@@ -419,8 +418,7 @@ static int alter_partitions(struct sql_session *s, const struct sql_statement *s
 	for (size_t i = 0; i < st->names.n; i++)
 		json_array_append_new(names, json_string(st->names.v[i]));
 	bool keep = !st->force && !st->truncate && !meta_is_hidden(st->name) &&
-	            sql_setting(s->server, SQL_TRASH_SECONDS) &&
-	            meta_level_reached(s->server->meta, META_LEVEL_12);
+	            sql_setting(s->server, SQL_TRASH_SECONDS);
 	return sql_binding_submit(s->binding, s->server->meta, META_DROP_PARTITIONS,
 	                          json_pack("{s:s, s:s, s:b, s:b, s:o, s:I}", "db", db, "name",
 	                                    st->name, "if_exists", st->if_exists, "only_rows",
@@ -455,8 +453,6 @@ int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,
 	if (rc == 0 && st->compact) {
 		rc = sql_compact(s, db, st->name, &rows, err);
 	} else if (rc == 0 && st->other) {
-		if (!st->swap)
-			sql_policies_warn_unprotected(s, db, st->name);
 		rc = sql_session_submit(s, st->swap ? META_SWAP_TABLES : META_RENAME_TABLE,
 		                        json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
 		                                  st->swap ? "with" : "to", st->other),

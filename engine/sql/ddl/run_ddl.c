@@ -20,7 +20,6 @@
 #include "engine/sql/ddl/bounds.h"
 #include "engine/sql/jobs/expiry.h"
 #include "engine/catalog/state/sort_key.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/sketch_column.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/definition.h"
@@ -110,7 +109,6 @@ int sql_run_drop_table(struct sql_session *s, const struct sql_statement *st, st
 {
 	bool keep = sql_setting(s->server, SQL_TRASH_SECONDS) && !st->force &&
 	            !meta_is_hidden(st->name);
-	sql_policies_warn_unprotected(s, st->db ? st->db : s->db, st->name);
 	return change_table(s, st, keep ? META_DISCARD_TABLE : META_DROP_TABLE, sink, err);
 }
 
@@ -299,7 +297,7 @@ static int complete_columns(struct sql_session *s, const json_t *columns, struct
 {
 	DATA_EACH(column, columns) {
 		struct err invalid = ERR_INIT;
-		if (sql_sketch_column_add(s->server->meta, column, err) < 0)
+		if (sql_sketch_column_add(column, err) < 0)
 			return err->code;
 		if (sql_definition_check_default(s->server, column, &invalid) == 0)
 			continue;
@@ -314,11 +312,10 @@ static int complete_columns(struct sql_session *s, const json_t *columns, struct
 
 /* One CN reads a bucket of a key table's partition, whereas other objects can go to any. Colocation groups of earlier releases have
  * one bucket. */
-static int64_t shared_data_buckets(struct sql_session *s, const struct sql_create_table *c)
+static int64_t shared_data_buckets(const struct sql_create_table *c)
 {
 	bool divided = c->keys_type != META_KEYS_DUPLICATE && c->distribution.n &&
-	               !json_object_get(c->properties, "colocate_with") &&
-	               meta_level_reached(s->server->meta, META_LEVEL_15);
+	               !json_object_get(c->properties, "colocate_with");
 	return divided ? SHARED_KEY_BUCKETS : 1;
 }
 
@@ -340,7 +337,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		return rc;
 	size_t n = nodes.live > (size_t)replication ? nodes.live : (size_t)replication;
 	if (!buckets)
-		buckets = bucket ? shared_data_buckets(s, c) : (int64_t)MIN(n, BUCKETS_DEFAULT_MAX);
+		buckets = bucket ? shared_data_buckets(c) : (int64_t)MIN(n, BUCKETS_DEFAULT_MAX);
 	_cleanup_json_ json_t *payload = json_pack(
 		"{s:s, s:s, s:b, s:o, s:s, s:o, s:o, s:I, s:I, s:s, s:o, s:s*, s:o*}", "db", db,
 		"name", name, "if_not_exists", st->if_exists && !c->query.p, "columns",
@@ -356,8 +353,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	    sql_policies_change(s, c->policies, payload, err) < 0)
 		return err->code;
 	rc = sql_expressions_compile(s, payload, err);
-	if (meta_level_reached(s->server->meta, META_LEVEL_13))
-		sql_bounds_admit_booleans(payload);
+	sql_bounds_admit_booleans(payload);
 	if (rc == 0)
 		rc = sql_bounds_convert(payload, data_get(payload, "partitions.list"), err);
 	if (rc == 0)
@@ -443,7 +439,7 @@ static void start_again_if_wider(struct sql_binding *b, struct sql_query_context
 	}
 }
 
-/* AS: others see the table complete or not at all. A materialized view may be empty, and level 11 has no hidden tables. */
+/* AS: others see the table complete or not at all. A materialized view may be empty. */
 static int create_filled(struct sql_session *s, const struct sql_statement *st, const char *db,
                          uint64_t *ret_rows, struct err *err)
 {
@@ -471,7 +467,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 			         "Column '%.200s' stores a TIME as a string; cast it to TIME to "
 			         "sort or compare times that are negative or reach 100 hours",
 			         data_text(c, "name"));
-	if (!st->create->refresh && meta_level_reached(s->server->meta, META_LEVEL_12))
+	if (!st->create->refresh)
 		sql_temporary_begin(s->server, prefix);
 	const char *shown = sql_temporary_shown(st->name);
 	bool fits = strlen(prefix) + strlen(shown) < META_NAME_MAX;

@@ -1,6 +1,5 @@
 /* CREATE FUNCTION and DROP FUNCTION. */
 #include "engine/catalog/state/function.h"
-#include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/udf.h"
 #include "engine/sql/session/authorize.h"
@@ -86,10 +85,6 @@ int sql_run_function(struct sql_session *s, const struct sql_statement *st, stru
 	         : db ? sql_may(s, META_ON_DATABASE, db, NULL, META_MAY(CREATE_FUNCTION), err)
 	              : sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(CREATE_GLOBAL_FUNCTION),
 	                        err);
-	if (rc == 0 && !meta_level_reached(s->server->meta, META_LEVEL_13))
-		return err_set(
-			err, SQL_ERR(1235),
-			"User-defined functions need feature level 13; finish the upgrade first");
 	if (rc == 0)
 		rc = change(s, st, db, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);

@@ -1,6 +1,5 @@
 /* CREATE, ALTER and DROP of row access policies and masking policies. */
 #include "engine/catalog/state/function.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/parser/dialect/mode.h"
@@ -206,9 +205,6 @@ int sql_run_policy(struct sql_session *s, const struct sql_statement *st, struct
 		               "default_catalog.database.policy");
 	if (sql_session_resolve(s, st->db, &db, err) < 0)
 		return err->code;
-	if (!meta_level_reached(s->server->meta, META_LEVEL_18))
-		return err_set(err, SQL_ERR(1235),
-		               "Policies need feature level 18; finish the upgrade first");
 	_cleanup_json_ json_t *reference =
 		json_pack("{s:s, s:s, s:s}", "kind", data_text(st->payload, "kind"), "db", db,
 	                  "name", st->name);

@@ -1,11 +1,10 @@
 #include "engine/sql/ddl/sketch_column.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/sketch.h"
 #include "lib/data/json.h"
 
-int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err)
+int sql_sketch_column_add(json_t *column, struct err *err)
 {
 	enum types_kind sketch = types_sketch_named(data_text(column, "declared"));
 	const struct str aggregate = str_of(data_text(column, "aggregate"));
@@ -13,20 +12,19 @@ int sql_sketch_column_add(struct meta *m, json_t *column, struct err *err)
 	bool fits =
 		!aggregate.len || str_starts(aggregate, "REPLACE") || str_caseeqs(aggregate, own);
 	/* A default is the text of an array. */
-	if (sketch && fits && !*data_text(column, "default") &&
-	    meta_level_reached(m, META_LEVEL_13))
+	if (sketch && fits && !*data_text(column, "default"))
 		return json_object_set_new(column, "type", json_string(TYPES_SKETCH_BINARY));
 	if (str_eqs(aggregate, "PERCENTILE_UNION"))
 		return err_set(err, SQL_ERR(1064),
-		               "PERCENTILE_UNION of column '%.200s' needs the type PERCENTILE, no "
-		               "default value, and feature level 13",
+		               "PERCENTILE_UNION of column '%.200s' needs the type PERCENTILE and "
+		               "no default value",
 		               data_text(column, "name"));
 	if (sketch == TYPES_PERCENTILE)
 		json_object_set_new(column, "declared", json_string("array<double>"));
 	return 0;
 }
 
-int sql_sketch_column_modify(struct meta_column *old, json_t *step, int level, struct err *err)
+int sql_sketch_column_modify(struct meta_column *old, json_t *step, struct err *err)
 {
 	enum types_kind sketch = types_sketch_stored(old->type, old->declared);
 	json_t *column = json_object_get(step, "column");
@@ -37,10 +35,6 @@ int sql_sketch_column_modify(struct meta_column *old, json_t *step, int level, s
 	if (sketch == TYPES_PERCENTILE && str_eqs(str_of(old->aggregate), "PERCENTILE_UNION"))
 		return err_set(err, SQL_ERR(1064),
 		               "Can not change the type of a PERCENTILE_UNION column");
-	if (level < META_LEVEL_14)
-		return err_set(err, SQL_ERR(1064),
-		               "Can not change %s to %s before feature level 14", old->declared,
-		               data_text(column, "declared"));
 	old->type = (char *)types_sketch_array(sketch).nested;
 	return json_object_set_new(step, "sketch", json_string(types_sketch_name(sketch)));
 }

@@ -1,7 +1,6 @@
 /* Attaches policies to tables, and detaches them. */
 #include "engine/catalog/state/access/protected_name.h"
 #include "engine/catalog/state/hidden.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/policy/fit.h"
 #include "engine/sql/session/authorize.h"
@@ -210,21 +209,6 @@ void sql_policies_settle(struct sql_session *s, const json_t *name, const json_t
 		sql_warn(s, 1105,
 		         "Table '%.200s' also keeps the earlier policies of its name: %.300s",
 		         data_text(name, "is.table"), err.msg);
-}
-
-void sql_policies_warn_unprotected(struct sql_session *s, const char *db, const char *name)
-{
-	struct meta *m = s->server->meta;
-	if (meta_level_reached(m, META_LEVEL_19) || meta_is_hidden(name))
-		return;
-	meta_rdlock(m);
-	const bool has_policies = meta_policies_on(m, db, name);
-	meta_rdunlock(m);
-	if (has_policies)
-		sql_warn(s, 1105,
-		         "A new table named '%.200s' will not get the policies of this one; that "
-		         "needs feature level 19",
-		         name);
 }
 
 /* `d` is the definition of a name without a table. */

@@ -3,7 +3,6 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/privileges.h"
 #include "engine/parser/grammar/standard.h"
-#include "engine/catalog/state/level.h"
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/session/audit.h"
@@ -33,9 +32,8 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 	if (sql_session_check_quoting(s, *sql, err) < 0)
 		return SQL_ERR(1064);
 	if (!sql_session_speaks_trino(s))
-		return sql_mode_translate(s, sql, sql_hints_modes(s, *sql), to, err);
-	const struct trino_options options = { .athena = s->dialect == SQL_DIALECT_ATHENA,
-		                               .level = meta_level(s->server->meta) };
+		return sql_standard_translate(sql, sql_hints_modes(s, *sql), to, err);
+	const struct trino_options options = { .athena = s->dialect == SQL_DIALECT_ATHENA };
 	int rc = trino_translate(*sql, &options, to, err);
 	*sql = buf_str(to);
 	return rc;

@@ -1,10 +1,10 @@
 #include "engine/sql/dispatch/hints.h"
 
+#include "engine/parser/grammar/standard.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/audit.h"
-#include "engine/sql/session/escapes.h"
 #include "engine/sql/session/scope_priv.h"
 #include "engine/sql/session/vars.h"
 #include "engine/sql/session/warnings.h"
@@ -23,7 +23,7 @@ static int evaluate(struct sql_session *s, const char *expression, char **ret_te
 	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 	autofree char *enclosed = xasprintf("(%s\n)", expression);
 	struct str sql = str_of(enclosed);
-	int rc = sql_mode_translate(s, &sql, modes(s), &translated, err);
+	int rc = sql_standard_translate(&sql, modes(s), &translated, err);
 	return rc < 0 ? rc
 	              : sql_variables_eval(s, translated.len ? buf_cstr(&translated) : expression,
 	                                   ret_text, ret_literal, err);
@@ -62,7 +62,7 @@ static int set_system(struct sql_session *s, struct sql_hints *h, const char *na
 	struct err why = ERR_INIT;
 	if (h->modes) {
 		if (strcasecmp(name, "sql_mode") == 0)
-			(void)sql_mode_check(s, value, h->modes, &why);
+			(void)sql_mode_parse(value, h->modes, &why);
 		return 0;
 	}
 	remember(s, h, name, false);

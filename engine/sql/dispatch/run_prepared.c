@@ -1,11 +1,11 @@
 /* PREPARE keeps a query's text; EXECUTE runs it with the values of variables in the place of its marks. */
 #include <string.h>
 
+#include "engine/parser/grammar/standard.h"
 #include "engine/parser/dialect/error_position.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/query/diagnose.h"
 #include "engine/sql/session/audit.h"
-#include "engine/sql/session/escapes.h"
 #include "engine/sql/dispatch/hints.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/secrets.h"
@@ -18,7 +18,7 @@ int sql_run_prepare(struct sql_session *s, const struct sql_statement *st, struc
 	_cleanup_(sql_statement_freep) struct sql_statement *inner = NULL;
 	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 	struct str sql = str_of(st->other);
-	int rc = sql_mode_translate(s, &sql, sql_hints_modes(s, sql), &translated, err);
+	int rc = sql_standard_translate(&sql, sql_hints_modes(s, sql), &translated, err);
 	if (rc == 0)
 		rc = sql_statement_parse(sql, s->db, &inner, err);
 	if (rc < 0)

@@ -6,7 +6,6 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/session/settings.h"
 #include "engine/sql/jobs/schedule.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
 #include "engine/common/background/pool.h"
 #include "engine/sql/jobs/task_runs.h"
@@ -236,13 +235,11 @@ static void reschedule(struct sql_tasks *t)
 	int64_t now = clock_real_ms();
 	_cleanup_json_ json_t *due =
 		meta_definitions_where(t->server.meta, SQL_TASK, SIZE_MAX, is_due, &now);
-	bool keeps = meta_level_reached(t->server.meta, META_LEVEL_17);
 	DATA_EACH(d, due) {
 		struct err err = ERR_INIT;
 		(void)redefine(t, d,
 		               json_pack("{s:o*, s:s, s:I, s:I, s:i, s:i, s:i, s:i, s:n, s:b, s:b}",
-		                         "history",
-		                         keeps ? sql_task_history_add(data_get(d, "is")) : NULL,
+		                         "history", sql_task_history_add(data_get(d, "is")),
 		                         "state", "PENDING", "slot", (json_int_t)slot_of(d, now),
 		                         "created", (json_int_t)now, "ended", 0, "done", 0, "rows",
 		                         0, "code", 0, "error", "unsafe", 0, "waits", 0),

@@ -41,22 +41,6 @@ static void attempt_clear(struct attempt *a)
 }
 
 /* == the target ============================================================================================== */
-/* Any worker may get a retried task. */
-static int check_workers(const struct sql_query_context *cx, struct err *err)
-{
-	size_t n = 0;
-	autofree struct cluster_node *all =
-		cluster_list(cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
-	for (size_t i = 0; i < n; i++)
-		if (all[i].alive && !all[i].position_deletes)
-			return err_set(
-				err, SQL_ERR(1235),
-				"DELETE, UPDATE and MERGE on Iceberg tables need release 0.4.6 "
-				"on all workers, but %s has %s; complete the upgrade first",
-				all[i].host, all[i].version);
-	return 0;
-}
-
 /* Gives the output a column for each copy of lake_target.h. */
 static void add_copies(struct attempt *a)
 {
@@ -225,8 +209,6 @@ static int run_once(struct attempt *a, bool first)
 	/* What the manifests say about the table would replace a scan, which the commit must validate. */
 	a->cx.disabled_rules |= PLAN_RULE_BOUNDS;
 	int rc = open_target(a);
-	if (rc == 0)
-		rc = check_workers(&a->cx, a->err);
 	if (rc == 0)
 		rc = find_policies(a);
 	if (rc == 0)

@@ -1,6 +1,5 @@
 /* UPDATE, DELETE, MERGE and ALTER TABLE … COMPACT. */
 #include "engine/catalog/meta/write_order.h"
-#include "engine/catalog/state/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/change.h"
@@ -80,8 +79,7 @@ static int build(struct change *c, const struct sql_query_context *cx, struct er
 	    (sql_partitions_condition(&seen.table, c->st->partitions, cx->zone, &text, err) < 0 ||
 	     sql_own_expression(buf_cstr(&text), &partitions, err) < 0))
 		return err->code;
-	bool marks = c->by_file && meta_level_reached(locked, META_LEVEL_15) &&
-	             sql_marks_possible(&seen.table);
+	bool marks = c->by_file && sql_marks_possible(&seen.table);
 	sql_change_expand_arguments(t, c->policies);
 	c->states_ids = false;
 	DATA_EACH(clause, json_object_get(c->statement, "clauses"))

@@ -7,7 +7,6 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/files/file_index.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/sql/write/copy.h"
 #include "engine/sql/jobs/compaction_policy.h"
@@ -70,7 +69,7 @@ struct sql_compaction {
 	size_t turn;
 	struct task tasks[JOBS_MAX];
 	unsigned workers, compute_nodes; /* alive */
-	bool converts, splits, marks, sorts;
+	bool converts, splits;
 	uint64_t vector_rows; /* 0: delete vectors are stored without delay */
 	int64_t survey_ms, cool_ms;
 	struct background_group group;
@@ -314,10 +313,9 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 		                                          table->cold_version,
 		                                          c->converts,
 		                                          c->splits,
-		                                          table->shared ? c->splits : c->marks,
+		                                          !table->shared || c->splits,
 		                                          c->vector_rows,
-		                                          c->sorts &&
-		                                                  (!table->shared || c->splits) };
+		                                          !table->shared || c->splits };
 	sql_compaction_choose(t, &settings, &jobs);
 	sql_compaction_choose_vectors(t, &settings, &jobs);
 	for (size_t i = 0; t->partitions && i < jobs.n; i++)
@@ -423,19 +421,14 @@ static void survey(struct sql_compaction *c)
 	bool leads = meta_leads(c->server->meta), cools = began >= c->cool_ms;
 	size_t kept = 0;
 	count_workers(c);
-	bool converts = c->workers && cluster_writes_segments(c->server->cluster);
+	bool converts = c->workers;
 	/* Splitting old objects is not worth starting a CN. */
-	bool marks = meta_level_reached(c->server->meta, META_LEVEL_15);
-	bool splits = c->compute_nodes && marks;
-	bool sorts = meta_level_reached(c->server->meta, META_LEVEL_16);
-	bool differs = sorts != c->sorts || converts != c->converts || splits != c->splits ||
-	               marks != c->marks;
+	bool splits = c->compute_nodes;
+	bool differs = converts != c->converts || splits != c->splits;
 	for (size_t i = 0; differs && i < c->tables.n; i++)
 		c->tables.v[i]->version = 0;
 	c->converts = converts;
 	c->splits = splits;
-	c->marks = marks;
-	c->sorts = sorts;
 	if (leads)
 		add_new_tables(c);
 	for (size_t i = 0; i < c->tables.n; i++) {

@@ -2,7 +2,6 @@
 
 #include <strings.h>
 
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/partition/detached.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
@@ -262,9 +261,7 @@ static int drop(struct sql_server *server, const json_t *table, int64_t definiti
 	bool bin = !again && sql_setting(server, SQL_TRASH_SECONDS) != 0;
 	if (!json_array_size(names))
 		return 0;
-	size_t room = !bin                                              ? SIZE_MAX
-	              : meta_level_reached(server->meta, META_LEVEL_12) ? bin_capacity(server->meta)
-	                                                                : 0;
+	size_t room = bin ? bin_capacity(server->meta) : SIZE_MAX;
 	_cleanup_json_ json_t *oldest = json_array();
 	for (size_t i = json_array_size(names); i-- > 0 && json_array_size(oldest) < room;)
 		json_array_append(oldest, json_array_get(names, i));

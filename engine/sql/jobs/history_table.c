@@ -3,7 +3,6 @@
 #include <sys/param.h>
 
 #include "engine/catalog/state/history.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/cluster/nodes/cluster.h"
@@ -71,8 +70,7 @@ int sql_history_create(struct sql_server *server, struct err *err)
 {
 	const struct backends b = survey(server);
 	/* A cluster snapshot can be restored only into a cluster that has never had a table. */
-	if (!meta_level_reached(server->meta, META_LEVEL_18) ||
-	    (b.staying ? !b.writable : !server->s3_json) ||
+	if ((b.staying ? !b.writable : !server->s3_json) ||
 	    meta_check_unused(server->meta, &(struct err)ERR_INIT) == 0)
 		return 0;
 	if (submit(server, META_CREATE_DATABASE, json_pack("{s:b}", "if_not_exists", 1), err) < 0)

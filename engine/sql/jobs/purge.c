@@ -5,7 +5,6 @@
 
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/partition/detached.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/nodes/space.h"
 #include "engine/common/background/background.h"
@@ -206,7 +205,6 @@ static void purge(struct sql_server *server, const struct cluster_node *node,
 {
 	struct err err = ERR_INIT;
 	struct meta *m = server->meta;
-	const bool selective = meta_level_reached(m, META_LEVEL_17);
 	meta_rdlock(m);
 	struct bin bin = bin_on(m, space);
 	const int64_t stored = bin.live_bytes + bin.bytes;
@@ -223,8 +221,6 @@ static void purge(struct sql_server *server, const struct cluster_node *node,
 	const bool helps = needed > 0 && bin.bytes > 0 &&
 	                   bin.bytes >= MIN(node->disk_total / USEFUL_PART, USEFUL_BYTES);
 	_cleanup_json_ json_t *command = helps ? choose(&bin, needed) : NULL;
-	if (!selective)
-		(void)json_object_del(command, "only");
 	_cleanup_json_ json_t *entries = command ? entries_of(m, space, command) : NULL;
 	meta_rdunlock(m);
 	vec_free(&bin.entries);

@@ -1,7 +1,6 @@
 #include "engine/sql/jobs/reseal.h"
 
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
 #include "engine/parser/dialect/lex.h"
@@ -126,7 +125,7 @@ static void note_table(void *arg, const struct meta_table *t)
 static int reseal(struct meta *m, struct err *err)
 {
 	_cleanup_json_ json_t *texts = json_object(), *kept = json_object(),
-			      *all = meta_secret_enabled(m) ? meta_definitions(m, NULL) : NULL;
+			      *all = meta_secret_enabled() ? meta_definitions(m, NULL) : NULL;
 	DATA_EACH(d, all) {
 		_cleanup_json_ json_t *sealed = json_deep_copy(json_object_get(d, "is"));
 		sql_seal_definition(sealed);
@@ -164,7 +163,7 @@ static int64_t follow_keys(void *arg)
 	if (rc == CONF_S3_ROTATED)
 		log_info("read new keys for the built-in storage volume");
 	bool rotated = read_keys(r);
-	if (!meta_leads(r->meta) || !meta_level_reached(r->meta, META_LEVEL_13)) {
+	if (!meta_leads(r->meta)) {
 		r->scan = deadline_in(0);
 	} else if (rotated || deadline_passed(r->scan)) {
 		r->scan = deadline_in(SCAN_MS);

@@ -1,5 +1,4 @@
 /* Broker Load: one transaction for each DATA INFILE, committed together. The first has the label, and is.txn is its id. */
-#include "engine/catalog/state/level.h"
 #include "engine/sql/load/pull.h"
 #include "engine/sql/query/external/files.h"
 #include "engine/sql/query/views/materialized.h"
@@ -40,7 +39,7 @@ static int join_columns(struct sql_job *j, json_t *data, const json_t *options, 
 	return t ? data_set(data, "headers.columns", json_string(buf_cstr(&list))) : err->code;
 }
 
-/* Finds the table of a DATA INFILE and updates its name. Below feature level 16 only the job's first table has a stored ID. */
+/* Finds the table of a DATA INFILE and updates its name. In a job from before format 16, only the first table has a stored ID. */
 static int find_table(struct sql_job *j, json_t *data, int64_t *ret_id, struct err *err)
 {
 	const char *name = data_text(data, "table");
@@ -84,8 +83,7 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 		int64_t id = 0;
 		if (find_table(j, data, &id, err) < 0)
 			return err->code;
-		if (meta_level_reached(j->meta, META_LEVEL_16))
-			json_object_set_new(data, "table_id", json_integer(id));
+		json_object_set_new(data, "table_id", json_integer(id));
 	}
 	return sql_job_check_properties(j, "timeout", SQL_PULL_HEADERS,
 	                                "load_mem_limit priority log_rejected_record_num", err);

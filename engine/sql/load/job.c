@@ -32,7 +32,7 @@ int sql_job_rewrite(struct sql_job *j, json_t *expected, json_t *fields, json_t 
 {
 	_cleanup_json_ json_t *own = fields;
 	json_t *stored = json_deep_copy(own);
-	if (meta_secret_enabled(j->meta))
+	if (meta_secret_enabled())
 		sql_seal_definition(stored);
 	expected = expected ? expected : json_object();
 	json_object_set_new(expected, "epoch", json_integer(data_get_int(j->is, "epoch", 0)));

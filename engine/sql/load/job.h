@@ -47,7 +47,7 @@ bool sql_job_sleep(struct sql_job *j, int64_t ms); /* false if the job must stop
 /* Merges the fields (stolen) into the job, unless its epoch or the fields of `expected` (stolen, may be NULL) have changed. */
 int sql_job_update(struct sql_job *j, json_t *expected, json_t *fields, struct err *err);
 int sql_job_end(struct sql_job *j, const char *state, const char *reason, struct err *err);
-/* sql_job_update() that also deletes members of objects. removed: {field: [name…]}, borrowed; from feature level 17 on. */
+/* sql_job_update() that also deletes members of objects. removed: {field: [name…]}, borrowed. */
 int sql_job_rewrite(struct sql_job *j, json_t *expected, json_t *fields, json_t *removed,
                     struct err *err);
 char *sql_job_name(const struct sql_job *j); /* "db.name", malloc'd */

@@ -5,7 +5,6 @@
  * under a label made of `step`, so its outcome can be looked up after a failover. */
 #include <errno.h>
 
-#include "engine/catalog/state/level.h"
 #include "engine/parser/grammar/files.h"
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/external/files.h"
@@ -77,11 +76,6 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 	    (files && (sql_files_check(files, false, err) < 0 ||
 	               sql_files_target(&cx, files, &s3, &key, err) < 0)))
 		return err->code;
-	if (data_get(j->is, "properties.history_files") &&
-	    !meta_level_reached(j->meta, META_LEVEL_17))
-		return err_set(
-			err, SQL_ERR(1235),
-			"HISTORY_FILES requires that the upgrade of the cluster is finalized");
 	if (sql_job_number(j, "history_files", 0) > SEEN_MAX)
 		return err_set(err, SQL_ERR(1064), "HISTORY_FILES must be at most %d", SEEN_MAX);
 	if (!batch_bytes(j))
@@ -134,7 +128,7 @@ static int insert(struct sql_job *j, struct err *err)
 /* No client sees the warnings of a pipe's INSERT, such as those about rounded values. NULL if it had none. */
 static json_t *report_of(const struct sql_job *j)
 {
-	if (!json_array_size(j->session->warnings) || !meta_level_reached(j->meta, META_LEVEL_13))
+	if (!json_array_size(j->session->warnings))
 		return NULL;
 	json_t *messages = json_array();
 	DATA_EACH(warning, j->session->warnings)
@@ -303,7 +297,7 @@ static int recognize_all(struct pipe *p, json_t *found, struct err *err)
 /* Only between batches, because it changes the step. */
 static int archive_excess(struct sql_job *j, struct err *err)
 {
-	while (meta_level_reached(j->meta, META_LEVEL_17)) {
+	for (;;) {
 		_cleanup_json_ json_t *removed = json_pack("{s:[]}", "seen");
 		json_t *fields = meta_pipe_archive_excess(
 			j->is, (size_t)sql_job_number(j, "history_files", SEEN_MAX),
@@ -318,19 +312,14 @@ static int archive_excess(struct sql_job *j, struct err *err)
 
 static int bound_history(struct sql_job *j, struct err *err)
 {
-	bool archives = meta_level_reached(j->meta, META_LEVEL_17);
 	if (archive_excess(j, err) < 0)
 		return err->code;
-	if (json_object_size(json_object_get(j->is, "seen")) < (size_t)SEEN_MAX * (1 + archives))
+	if (json_object_size(json_object_get(j->is, "seen")) < (size_t)SEEN_MAX * 2)
 		return 0;
-	return archives ? err_set(err, SQL_ERR(1114),
-	                          "Over %d files of the pipe have failed; correct the cause, then "
-	                          "use RETRY ALL and RESUME",
-	                          SEEN_MAX)
-	                : err_set(err, SQL_ERR(1114),
-	                          "A pipe tracks at most %d files until the upgrade of the cluster "
-	                          "is finalized",
-	                          SEEN_MAX);
+	return err_set(err, SQL_ERR(1114),
+	               "Over %d files of the pipe have failed; correct the cause, then "
+	               "use RETRY ALL and RESUME",
+	               SEEN_MAX);
 }
 
 static int load_page(struct pipe *p, const json_t *objects, struct err *err)
@@ -367,9 +356,7 @@ static int load_new_files(struct pipe *p, struct err *err)
 	p->postponed = false;
 	while (page && !j->stop) {
 		_cleanup_json_ json_t *found = NULL;
-		if (sql_files_list(&cx, json_object_get(j->is, "files"),
-		                   meta_level_reached(j->meta, META_LEVEL_17) ? page : NULL, &found,
-		                   err) < 0 ||
+		if (sql_files_list(&cx, json_object_get(j->is, "files"), page, &found, err) < 0 ||
 		    recognize_all(p, found, err) < 0 ||
 		    load_page(p, json_object_get(found, "objects"), err) < 0)
 			return err->code;

@@ -5,7 +5,6 @@
 #include "engine/common/formats/logical.h"
 #include "engine/sql/load/routine.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/sql/load/metrics.h"
 #include "lib/data/json.h"
 
@@ -50,9 +49,8 @@ json_t *sql_routine_progress(struct meta *m, const json_t *definition)
 static json_t *progress_of(const struct sql_job *j)
 {
 	json_t *progress = sql_routine_progress(j->meta, j->definition);
-	if (meta_level_reached(j->meta, META_LEVEL_13))
-		json_object_update_missing_new(progress, json_pack("{s:{}, s:{}, s:i}", "anchors",
-		                                                   "pending", "tombstones", 0));
+	json_object_update_missing_new(
+		progress, json_pack("{s:{}, s:{}, s:i}", "anchors", "pending", "tombstones", 0));
 	return progress;
 }
 

@@ -1,5 +1,4 @@
 /* How a Routine Load job logs in to Kafka and decodes its messages. An empty property counts as absent, so ALTER can remove one. */
-#include "engine/catalog/state/level.h"
 #include "engine/common/s3/identity.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/load/routine.h"
@@ -76,8 +75,7 @@ json_t *sql_routine_clauses(const json_t *is)
 
 bool sql_routine_is_typed(const struct sql_job *j)
 {
-	return (is_debezium(j->is) || *property(j->is, REGISTRY)) &&
-	       meta_level_reached(j->meta, META_LEVEL_15);
+	return is_debezium(j->is) || *property(j->is, REGISTRY);
 }
 
 static bool has_name(const json_t *names, const char *name)
@@ -228,13 +226,7 @@ static int check_format(const struct sql_job *j, struct err *err)
 
 int sql_routine_check_source(struct sql_job *j, struct err *err)
 {
-	_cleanup_json_ json_t *login = login_of(j->is);
 	if (check_format(j, err) < 0 || check_login(j->is, err) < 0)
 		return err->code;
-	if ((login || is_debezium(j->is) || *property(j->is, REGISTRY)) &&
-	    !meta_level_reached(j->meta, META_LEVEL_13))
-		return err_set(err, SQL_ERR(1235),
-		               "Avro, the Debezium envelope and OAUTHBEARER require feature level "
-		               "13; finish the upgrade first");
 	return sql_routine_authorize_login(j, err);
 }

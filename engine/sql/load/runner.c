@@ -4,7 +4,6 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/load/scan.h"
 #include "engine/catalog/state/access/secret.h"
-#include "engine/catalog/state/level.h"
 #include "engine/common/background/pool.h"
 #include "lib/data/json.h"
 
@@ -66,13 +65,12 @@ static void run_job(void *arg)
 	int rc = meta_secret_open_all(json_object_get(j->is, "kafka"), &err);
 	if ((rc < 0 || r->type->run(j, &err) < 0) && !j->stop && meta_leads(j->meta)) {
 		background_give_up(r->type->reported_as, &err, "%s", name);
-		json_t *failed = meta_level_reached(j->meta, META_LEVEL_17) ? json_true() : NULL;
 		if (!r->type->paused || !*j->table)
 			(void)sql_job_end(j, "CANCELLED", err.msg, &ignored);
 		else
 			(void)sql_job_update(j, NULL,
-			                     json_pack("{s:o*, s:s, s:o, s:I}", "failed", failed,
-			                               "state", r->type->paused, "reason",
+			                     json_pack("{s:b, s:s, s:o, s:I}", "failed", 1, "state",
+			                               r->type->paused, "reason",
 			                               data_json_string(err.msg, "failed"),
 			                               "paused", (json_int_t)clock_real_ms()),
 			                     &ignored);

@@ -142,17 +142,7 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 	_cleanup_json_ json_t *tree = select_of(q, of);
 	_cleanup_json_ json_t *ddl = json_pack("[{s:s, s:O}]", "table", "t", "columns", columns);
 	autofree char *select = NULL;
-	int level = meta_level(q->cx->server->meta);
-	if (!sql_expression_lower(tree, level)) {
-		/* Partition pruning must not match it with a query's expression. */
-		bound = data_get(tree, "statements.0.node.select_list.0");
-		sql_warn(q->cx->session, 1105,
-		         "The expression '%.200s' keeps the previous release's parsing or "
-		         "calculation, which differs from a query's for some values; define it "
-		         "again at feature level %d",
-		         data_text(expression, "text"), FEATURE_LEVEL_SUPPORTED);
-	}
-	if (sql_expression_check_level(tree, level, q->err) < 0)
+	if (sql_expression_check_level(tree, meta_level(q->cx->server->meta), q->err) < 0)
 		return q->err->code;
 	if (exec_deparse(q->cx->server->parser, tree, &select, q->err) < 0)
 		return q->err->code = SQL_ERR(1064);
@@ -213,8 +203,7 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 		json_object_set_new(expression, "zone", json_string(cx.zone));
 	if (rc == 0)
 		rc = translate(&q, own, expression);
-	if (rc == 0 && declared && cx.modes & SQL_MODE_STANDARD &&
-	    meta_level_reached(cx.server->meta, META_LEVEL_18))
+	if (rc == 0 && declared && cx.modes & SQL_MODE_STANDARD)
 		keep_mode(&cx, own, declared, expression);
 	return rc < 0 ? err_wrap(err, "%.200s", written) : 0;
 }

@@ -4,14 +4,10 @@
 #ifndef ROOST_ENGINE_SQL_QUERY_EXPRESSION_LEVEL_H
 #define ROOST_ENGINE_SQL_QUERY_EXPRESSION_LEVEL_H
 
-#include <stdbool.h>
-
 #include <jansson.h>
 
 #include "lib/base/err.h"
 
-/* Rewrites the bound tree for the release of that feature level. False if some results now differ from a query's. */
-bool sql_expression_lower(json_t *tree, int level);
 /* Fails if the bound tree calls a function that the release of that feature level lacks. */
 int sql_expression_check_level(json_t *tree, int level, struct err *err);
 

@@ -1,6 +1,5 @@
 #include "engine/sql/query/insert_mode.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/session/session_priv.h"
@@ -105,15 +104,10 @@ void sql_quote_rejected(const struct sql_session *session, struct plan_query *q,
 	}
 }
 
-bool sql_counts_losses(const struct sql_session *session)
-{
-	return session && meta_level_reached(session->server->meta, META_LEVEL_13);
-}
-
 void sql_count_losses(const struct sql_session *session, struct plan_query *q,
                       const struct plan_target *targets, size_t n, bool lenient)
 {
-	if (!sql_counts_losses(session))
+	if (!session)
 		return;
 	for (size_t i = 0; q->types && i < n; i++) {
 		const struct plan_target *t = &targets[i];

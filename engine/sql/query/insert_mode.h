@@ -20,7 +20,6 @@ void sql_copy_column(struct plan_query *q, const struct plan_target *t, size_t a
  * sql_query_outcome() hides them from a user without SELECT. */
 void sql_quote_rejected(const struct sql_session *session, struct plan_query *q,
                         const struct plan_target *targets, size_t n);
-bool sql_counts_losses(const struct sql_session *session);
 /* After plan_cast_columns() or sql_cast_inserted(): counts the changed values and the filtered rows. */
 void sql_count_losses(const struct sql_session *session, struct plan_query *q,
                       const struct plan_target *targets, size_t n, bool lenient);

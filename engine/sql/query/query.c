@@ -260,12 +260,10 @@ static int plan(struct sql_query *q)
 		                 .settings = sql_query_exchange(q),
 		                 .stats = cx->server->stats,
 		                 .everywhere_rows = cx->server->everywhere_rows,
-		                 .preagg_rows = meta_level_reached(cx->server->meta, META_LEVEL_13)
-		                                        ? cx->preagg_rows
-		                                        : 0,
+		                 .preagg_rows = cx->preagg_rows,
 		                 .summaries = cx->summaries,
-		                 .paths = meta_level_reached(cx->server->meta, META_LEVEL_14),
-		                 .shards = meta_level_reached(cx->server->meta, META_LEVEL_15),
+		                 .paths = true,
+		                 .shards = true,
 		                 .oversized = q->oversized,
 		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };

@@ -90,8 +90,7 @@ static struct coord_node node_of(const struct cluster_node *from)
 		                   .role = from->role,
 		                   .threads = from->streams ? (int)threads : 0,
 		                   .memory = rpc_query_memory(from->mem_limit),
-		                   .spot = from->spot,
-		                   .delete_lists = from->delete_lists };
+		                   .spot = from->spot };
 	(void)snprintf(node.rpc, sizeof(node.rpc), "%s", from->rpc);
 	return node;
 }

@@ -70,11 +70,9 @@ static int check_node(void *arg, json_t *node, struct err *err)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct coord_node nodes[] = {
-		{ .id = 1, .role = META_BE, .rpc = "be:1", .delete_lists = true },
-		{ .id = 2, .role = META_CN, .rpc = "cn:1", .delete_lists = true },
-		{ .id = 3, .role = META_CN, .rpc = "cn:2", .delete_lists = true }
-	};
+	static const struct coord_node nodes[] = { { .id = 1, .role = META_BE, .rpc = "be:1" },
+		                                   { .id = 2, .role = META_CN, .rpc = "cn:1" },
+		                                   { .id = 3, .role = META_CN, .rpc = "cn:2" } };
 	static const struct sql_allow_context cx = {
 		.db = "d", .user = "u", .version = "8", .connection_id = 1, .zone = "UTC"
 	};

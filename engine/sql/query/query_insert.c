@@ -184,7 +184,7 @@ static void mark_values(json_t *node, const struct insert *in)
 				                                data_text(c, "type"), "declared",
 				                                data_text(c, "declared"), "strict",
 				                                !in->rq->lenient, "counted",
-				                                sql_counts_losses(in->session)));
+				                                in->session != NULL));
 	if (data_is(from, "type", "EXPRESSION_LIST"))
 		json_object_set(from, PLAN_VALUES_TARGETS, targets);
 	DATA_EACH(item, in->rq->shape ? NULL : json_object_get(node, "select_list")) {
@@ -207,12 +207,10 @@ static void name_targets(json_t *node, const struct insert *in)
 	json_object_set_new(node, BIND_TARGETS, names);
 }
 
-/* Compaction must produce the files that its policy expects, and workers without segments cannot route rows. */
+/* Compaction must produce the files that its policy expects. */
 bool sql_query_has_one_writer(const struct sql_query *q)
 {
-	struct cluster *cluster = q->cx->server->cluster;
-	return (q->subset && !q->cx->session) || !data_get_int(q->output, "unload.file_bytes", 1) ||
-	       (cluster && !cluster_writes_segments(cluster));
+	return (q->subset && !q->cx->session) || !data_get_int(q->output, "unload.file_bytes", 1);
 }
 
 /* Beside the table's columns, whether a row goes. */

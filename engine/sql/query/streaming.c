@@ -1,6 +1,5 @@
 #include "engine/sql/query/streaming.h"
 
-#include "engine/catalog/state/level.h"
 #include "engine/common/rpc.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/external/lake.h"
@@ -50,11 +49,6 @@ int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret
 		coord_run(q->cx->server->coord, q->attempt.dag, &job, ret_answer, ret_rows, q->err);
 	if (rc == SQL_ERR(3024) && q->cx->session)
 		name_timeout(q);
-	/* Older workers report a decimal overflow without its cause, so any error of a query that can overflow may be one. */
-	if (rc == SQL_ERR(1064) && q->err->cause == RPC_CAUSE_NONE &&
-	    (!q->attempt.dag->may_stream || data_get(q->output, "unload")) &&
-	    !meta_level_reached(q->cx->server->meta, META_LEVEL_16))
-		q->err->cause = RPC_CAUSE_OVERFLOW;
 	q->streamed = streaming.begun;
 	if (q->streamed && q->sink->computed)
 		q->sink->computed(q->sink, streaming.rows);

@@ -146,7 +146,7 @@ int sql_binding_submit(struct sql_binding *b, struct meta *m, enum meta_command 
 {
 	_cleanup_json_ json_t *p = payload;
 	const struct sql_bound *o = find(b, data_text(p, "db"), data_text(p, "name"), true);
-	if (sql_binding_verify(b, m, err) < 0) /* the only check below feature level 16 */
+	if (sql_binding_verify(b, m, err) < 0)
 		return err->code;
 	if (o)
 		json_object_set_new(p, "guard",

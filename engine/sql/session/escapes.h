@@ -9,11 +9,6 @@
 char *sql_escapes_shown(struct sql_session *s, char *mode);
 /* The client's sql_mode as it is stored; malloc'd. */
 char *sql_escapes_stored(const struct sql_session *s, const char *mode);
-/* sql_mode_parse(), limited to the modes that every FE of the cluster knows. */
-int sql_mode_check(const struct sql_session *s, const char *mode, unsigned *ret, struct err *err);
-/* sql_standard_translate() at the feature level of the cluster. */
-int sql_mode_translate(const struct sql_session *s, struct str *sql, unsigned bits, struct buf *to,
-                       struct err *err);
 /* Rejects a string whose end depends on a mode that the client may not know. */
 int sql_session_check_quoting(const struct sql_session *s, struct str sql, struct err *err);
 

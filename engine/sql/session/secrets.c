@@ -17,7 +17,7 @@ int sql_secrets_parse(struct sql_session *s, struct str *sql, struct buf *sealed
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
 	const struct str given = *sql;
 	bool files = sql_mentions_files(given);
-	bool seals = files && meta_secret_enabled(s->server->meta);
+	bool seals = files && meta_secret_enabled();
 	if (seals && sql_seal_files(given, sealed))
 		*sql = buf_str(sealed);
 	if (sealed->overflow)

@@ -214,7 +214,7 @@ int sql_session_submit(struct sql_session *s, enum meta_command command, json_t 
 {
 	if (!payload)
 		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");
-	if (json_object_get(payload, "is") && meta_secret_enabled(s->server->meta)) {
+	if (json_object_get(payload, "is") && meta_secret_enabled()) {
 		json_object_set_new(payload, "is", json_deep_copy(json_object_get(payload, "is")));
 		sql_seal_definition(json_object_get(payload, "is"));
 	}

@@ -115,7 +115,7 @@ static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 
 static int set(struct sql_session *s, const char *key, struct str value, struct err *err)
 {
-	if (strcmp(key, AUTH_CHAIN) == 0 && meta_level_reached(s->server->meta, META_LEVEL_18))
+	if (strcmp(key, AUTH_CHAIN) == 0)
 		return set_chain(s, value.p, err);
 	for (const struct setting *it = settings; it < settings + SQL_SETTINGS; it++) {
 		if (strcmp(it->key, key) != 0)

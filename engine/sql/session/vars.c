@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "engine/catalog/state/level.h"
 #include "engine/common/exec/preagg.h"
 #include "engine/planner/query/rules.h"
 #include "engine/sql/session/charset.h"
@@ -446,14 +445,9 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 	               v->name, value, allowed);
 }
 
-static int check_dialect(const struct sql_session *s, const char *value, struct err *err)
+static int check_dialect(const char *value, struct err *err)
 {
 	const enum sql_dialect dialect = sql_dialect_named(value);
-	if (dialect == SQL_DIALECT_ATHENA && !meta_level_reached(s->server->meta, META_LEVEL_20))
-		return err_set(err, SQL_ERR(1231),
-		               "sql_dialect 'athena' needs feature level %d; see SHOW PROC "
-		               "'/feature_level'",
-		               META_LEVEL_20);
 	if (dialect != SQL_DIALECT_STARROCKS || strcasecmp(value, "starrocks") == 0)
 		return 0;
 	return err_set(err, SQL_ERR(1231),
@@ -494,12 +488,12 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	    !s->server->s3_json)
 		return err_set(err, SQL_ERR(1231),
 		               "exchange_medium 'bucket' needs aws_s3_path in fe.conf");
-	if (strcmp(v->name, "sql_dialect") == 0 && check_dialect(s, value, err) < 0)
+	if (strcmp(v->name, "sql_dialect") == 0 && check_dialect(value, err) < 0)
 		return err->code;
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0) {
 		*ret = sql_escapes_stored(s, value);
-		return sql_mode_check(s, *ret, &modes, err);
+		return sql_mode_parse(*ret, &modes, err);
 	}
 	if (v->flags & DURATION && duration_ms(value) < 0)
 		return err_set(err, SQL_ERR(1231),

@@ -1,7 +1,6 @@
 #include "engine/sql/write/commit.h"
 
 #include "engine/catalog/meta/write_order.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/write/conflict.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/catalog/state/alter.h"
@@ -76,20 +75,6 @@ static void collect_gone(struct commit *c, size_t at, const struct map *gone)
 			json_array_append((json_t *)(uintptr_t)c->parts[first].gone, name);
 }
 
-/* A leader of format 12 checks no plain loads. It can order a table's first change before them instead. */
-static void mark_as_read(struct commit *c)
-{
-	const struct sql_txn_part *all = c->txn->parts.v;
-	for (size_t i = 0; i < c->n; i++) {
-		size_t first = 0;
-		while (all[first].table != all[i].table)
-			first++;
-		if (first == i && all[i].kind == META_TXN_CHANGE)
-			json_object_set_new(json_array_get(c->parts[i].pieces, 0), META_AS_READ,
-			                    json_true());
-	}
-}
-
 static void assemble(struct commit *c)
 {
 	_cleanup_(map_freep) struct map *gone = map_new(NULL);
@@ -112,8 +97,6 @@ static void assemble(struct commit *c)
 	for (size_t i = 0; i < c->n; i++)
 		if (all[i].gone)
 			collect_gone(c, i, gone);
-	if (!meta_level_reached(c->cx->server->meta, META_LEVEL_13))
-		mark_as_read(c);
 }
 
 /* == locks =================================================================================================== */

@@ -2,7 +2,6 @@
 
 #include "engine/catalog/state/files/file_index.h"
 #include "engine/parser/dialect/lex.h"
-#include "engine/catalog/state/level.h"
 #include "engine/sql/write/conflict_rows.h"
 #include "engine/sql/write/probe.h"
 #include "engine/catalog/state/hidden.h"
@@ -206,8 +205,7 @@ static int compare_keys(const struct sql_query_context *cx, const struct check *
 static int compare_rows(const struct sql_query_context *cx, const struct sql_txn *t,
                         const struct meta_txn_part *parts, const struct check *c, struct err *err)
 {
-	if (!t->open || c->keyed || !c->rewrites ||
-	    !meta_level_reached(cx->server->meta, META_LEVEL_16))
+	if (!t->open || c->keyed || !c->rewrites)
 		return 0;
 	const struct sql_query_context own = probe_context(cx, c);
 	_cleanup_json_ json_t *pieces = json_array();

@@ -135,7 +135,7 @@ static int choose_partitions(struct node_load *l)
 	if (!partitions || data_get_bool(partitions, "by.auto", false))
 		return node_ctx_fail(&l->ctx, RPC_E_SQL, false,
 		                     "partitions: the table has no manually created partitions");
-	autofree char *all = rowset_routes_of(partitions);
+	const char *all = data_text(partitions, "routes");
 	_cleanup_buf_ struct buf some = BUF_INIT(RPC_BODY_MAX);
 	DATA_EACH(name, l->spec.partitions) {
 		size_t before = some.len;

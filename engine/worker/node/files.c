@@ -222,13 +222,9 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 		           .objects = json_object_get(answer, "objects"),
 		           .directories = data_get_bool(a->message, "directories", false),
 		           .recursive = data_get_bool(a->message, "recursive", false) };
-	const char *pattern = data_get_str(a->message, "pattern"); /* from an older FE */
 	struct err err = ERR_INIT;
 	int rc = s3_target_decode(json_object_get(a->message, "s3"), &s3, &err);
 	json_array_extend(f.objects, json_object_get(a->message, "objects"));
-	if (rc == 0 && pattern && (rc = list(&f, pattern, &err)) == 0 &&
-	    !json_array_size(f.objects))
-		rc = err_set(&err, -ENOENT, "no file matches %s", pattern);
 	if (rc == 0)
 		rc = list_patterns(&f, answer, &err);
 	if (rc < 0 || infer(&f, json_object_get(answer, "columns"), &err) < 0) {

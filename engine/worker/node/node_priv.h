@@ -76,9 +76,6 @@ struct node {
 	struct node_pool *pull_pool; /* its threads mostly wait for Kafka */
 	struct node_merged *merged;
 	struct routes *routes;
-	atomic_bool writes_segments;     /* the FE reports that every worker reads them */
-	atomic_bool writes_fields;       /* the feature level allows them in segments */
-	atomic_bool writes_dictionaries; /* likewise, shared ones */
 	json_t *leases; /* under `lock`: {request: true} of the loads that this process still runs */
 	struct http_server *heartbeat_server, *brpc_server, *web_server;
 	pthread_t keeper; /* ages, expires */

@@ -64,11 +64,6 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 	}
 	(void)json_object_set_new(request, "dir", json_string(c->scratch));
 	(void)json_object_set_new(request, "prefix", json_string("out-"));
-	(void)json_object_set_new(request, "legacy", json_boolean(!c->node->writes_segments));
-	if (c->node->writes_fields)
-		(void)json_object_set_new(request, "fields", json_true());
-	if (c->node->writes_dictionaries)
-		(void)json_object_set_new(request, "dictionaries", json_true());
 	if (is_kind(output, "tablets"))
 		(void)json_object_set_new(request, "buckets",
 		                          json_integer((json_int_t)json_array_size(

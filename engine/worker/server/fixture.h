@@ -210,7 +210,8 @@ static struct answer heartbeat(struct place *p, size_t i, int cluster)
 	autofree char *url =
 		xasprintf("http://127.0.0.1:%d/rpc/v1/heartbeat", node_heartbeat_port(p->nodes[i]));
 	autofree char *body = xasprintf(
-		"{\"v\":1,\"cluster_id\":%d,\"node_id\":%zu,\"fe\":\"127.0.0.1:%d\",\"ts\":1}",
+		"{\"v\":1,\"cluster_id\":%d,\"node_id\":%zu,\"fe\":\"127.0.0.1:%d\",\"ts\":1,"
+		"\"level\":20}",
 		cluster, i + 1, http_server_port(p->fe.server));
 	assert_int_equal(call_with(p->client, "POST", url, NULL, body, &a), 0);
 	return a;

@@ -107,6 +107,18 @@ static void learn_leader(struct node *n, const char *fe, const json_t *message)
 	n->fe_ms = now;
 }
 
+static int refuse_level(struct err *err)
+{
+	static atomic_bool logged;
+	(void)err_set(
+		err, -ENOTSUP,
+		"this release cannot join a cluster below feature level %d: " FEATURE_LEVEL_WAYS,
+		FEATURE_LEVEL_MIN);
+	if (!atomic_exchange(&logged, true))
+		log_warn("%s", err->msg);
+	return err->code;
+}
+
 static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *message,
                             struct err *err)
 {
@@ -114,16 +126,15 @@ static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *
 	int rc = node_hello_decode(message, &hello, err);
 	if (rc < 0)
 		return rc;
+	const int64_t level = data_get_int(message, "level", 0);
+	if (level < FEATURE_LEVEL_MIN)
+		return refuse_level(err);
 	(void)pthread_mutex_lock(&n->lock);
 	rc = join(n, &hello, err);
 	if (rc == 0) {
-		int64_t level = data_get_int(message, "level", 0);
-		n->writes_fields = level >= SEGMENT_FIELDS_LEVEL;
-		n->writes_dictionaries = level >= SEGMENT_SHARED_LEVEL;
 		if (level <= FEATURE_LEVEL_SUPPORTED) /* else the FE rejects this worker */
 			store_seal(n->store, (int)level);
 		n->node_id = hello.node;
-		n->writes_segments = data_get_bool(message, "segments", false);
 		n->last_heartbeat_ms = clock_mono_ms();
 		learn_leader(n, hello.fe, message);
 		learn_self(n, http_req_header(req, "Host"));
@@ -187,7 +198,7 @@ static json_t *report(struct node *n)
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
 		(void)json_object_set_new(j, numbers[i].key, json_integer(numbers[i].value));
 	(void)json_object_set_new(j, "leases", leases(n));
-	(void)json_object_set_new(j, "segments", json_true());
+	/* An FE of 0.4.7 needs these two. */
 	(void)json_object_set_new(j, "delete_lists", json_true());
 	(void)json_object_set_new(j, "position_deletes", json_true());
 	(void)json_object_set_new(j, "streams", json_boolean(n->streams));

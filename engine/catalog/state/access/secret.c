@@ -6,7 +6,6 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include "engine/catalog/state/level.h"
 #include "engine/common/s3/sealed.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/fd.h"
@@ -84,9 +83,9 @@ int meta_secret_read_keys(const char *path, struct err *err)
 	                              path, KEYS_MAX, LINE_MIN);
 }
 
-bool meta_secret_enabled(struct meta *m)
+bool meta_secret_enabled(void)
 {
-	return first && meta_level_reached(m, META_LEVEL_13);
+	return first != NULL;
 }
 
 bool meta_secret_is_sealed(struct str value)

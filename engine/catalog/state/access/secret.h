@@ -11,8 +11,8 @@
 /* Reads the key file, at the start and whenever it may have changed. Keys that it no longer has still decrypt until the process ends.
  * Returns 1 if the first key is another than before. */
 int meta_secret_read_keys(const char *path, struct err *err);
-/* Whether there is a key, and the feature level allows its use. */
-bool meta_secret_enabled(struct meta *m);
+/* Whether there is a key. */
+bool meta_secret_enabled(void);
 
 bool meta_secret_is_sealed(struct str value);
 /* The value under the first key; malloc'd. It is returned as it is if it is empty or sealed with an unknown key. */

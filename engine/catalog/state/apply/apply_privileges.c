@@ -532,21 +532,6 @@ void meta_accounts_encode(const struct meta_state *s, struct buf *out)
 	}
 }
 
-bool meta_accounts_need_8(const struct meta_state *s)
-{
-	bool needed = false;
-	void *value;
-	for (size_t i = 0; i < s->users.n; i += 2)
-		needed |= strstr(s->users.v[i], META_AT) ||
-		          strcmp(s->users.v[i + 1], META_BY_CERTIFICATE) == 0;
-	for (size_t at = 0; map_next(s->accounts, &at, NULL, &value);) {
-		const struct meta_account *a = value;
-		for (size_t i = 0; i < a->grants.n; i++)
-			needed |= a->grants.v[i].on > META_ON_USER;
-	}
-	return needed;
-}
-
 static bool are_names(const json_t *names)
 {
 	for (size_t i = 0; i < json_array_size(names); i++)

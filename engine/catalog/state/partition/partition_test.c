@@ -286,7 +286,6 @@ static void the_limit_follows_the_command(void **state)
 	meta_state_add_table(&s, t);
 	assert_int_equal(load_values(&s, 0, 0, OLD), 0);
 	assert_int_equal(load_values(&s, 0, OLD, OLD + 1), SQL_ERR(1064));
-	assert_int_equal(meta_state_version(&s), 3);
 	struct meta_partitions *planned = meta_partitions_share(t->partitions);
 	assert_int_equal(load_values(&s, 12, OLD, MAX - 1), 0);
 	assert_int_equal(planned->n, OLD);
@@ -294,7 +293,6 @@ static void the_limit_follows_the_command(void **state)
 	assert_int_equal(load_values(&s, 12, MAX - 1, MAX + 1), SQL_ERR(1064));
 	assert_int_equal(load_values(&s, 12, MAX - 5, MAX), 0);
 	assert_int_equal(t->partitions->n, MAX);
-	assert_int_equal(meta_state_version(&s), 12);
 	meta_state_free(&s);
 }
 

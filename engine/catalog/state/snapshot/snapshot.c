@@ -129,13 +129,10 @@ static json_t *encode_load(const struct meta_load *l)
 
 void meta_snapshot_encode(const struct meta_state *s, struct buf *out)
 {
-	int version = s->level > META_LEVEL_11 ? s->level : meta_state_version(s);
-	json_t *first = json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v", version,
+	json_t *first = json_pack("{s:s, s:i, s:I, s:I, s:I, s:I}", "k", "state", "v", s->level,
 	                          "cluster_id", (json_int_t)s->cluster_id, "applied",
 	                          (json_int_t)s->applied, "next_id", (json_int_t)s->next_id,
 	                          "next_txn", (json_int_t)s->next_txn);
-	if (version > s->level) /* a prepared transaction needs format 12 at any level */
-		json_object_set_new(first, "level", json_integer(s->level));
 	meta_txns_encode(s, first);
 	add_line(out, first);
 	for (size_t i = 0; i < s->dbs.n; i++)

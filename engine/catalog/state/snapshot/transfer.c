@@ -38,15 +38,9 @@ static bool is_exported(const json_t *entry)
 	        data_is(entry, "kind", META_VOLUME) || meta_controls_logins(entry) ||
 	        data_is(entry, "kind", META_EXTERNAL_POLICIES) ||
 	        data_is(entry, "kind", META_PROTECTED_NAME) ||
+	        data_is(entry, "kind", META_LOAD_JOB) || data_is(entry, "kind", META_TASK) ||
+	        data_is(entry, "kind", META_ANCESTOR) || data_is(entry, "kind", META_FUNCTION) ||
 	        meta_is_policy_kind(data_text(entry, "kind")));
-}
-
-/* Older releases lack these kinds, or would restore the jobs without pausing them. */
-static bool is_exported_since_13(const json_t *entry)
-{
-	return data_is(entry, "k", "definition") &&
-	       (data_is(entry, "kind", META_LOAD_JOB) || data_is(entry, "kind", META_TASK) ||
-	        data_is(entry, "kind", META_ANCESTOR) || data_is(entry, "kind", META_FUNCTION));
 }
 
 json_t *meta_ancestors(struct meta *m)
@@ -85,8 +79,7 @@ int meta_export(struct meta *m, json_t **ret, struct err *err)
 	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
 	_cleanup_json_ json_t *all = json_pack("{s:[], s:[]}", "catalog", "tables");
 	meta_rdlock(m);
-	bool at_13 = meta_level_reached(m, META_LEVEL_13);
-	_cleanup_json_ json_t *labels = at_13 ? newest_labels(m->state.old_labels) : NULL;
+	_cleanup_json_ json_t *labels = newest_labels(m->state.old_labels);
 	struct meta_state carried = m->state;
 	carried.transactions = NULL; /* large, and no restore reads them */
 	carried.old_labels = labels;
@@ -99,7 +92,7 @@ int meta_export(struct meta *m, json_t **ret, struct err *err)
 		if (data_is(entry, "k", "table") && !data_get(entry, "discarded") &&
 		    !meta_is_hidden(data_text(entry, "def.name")))
 			json_array_append(data_get(all, "tables"), entry);
-		else if (is_exported(entry) || (at_13 && is_exported_since_13(entry)))
+		else if (is_exported(entry))
 			json_array_append(data_get(all, "catalog"), entry);
 	}
 	*ret = TAKE_PTR(all);

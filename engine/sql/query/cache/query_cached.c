@@ -9,27 +9,8 @@
 #include "engine/scheduler/cache/uncached.h"
 #include "lib/data/json.h"
 #include "engine/cluster/nodes/cluster.h"
-#include "engine/common/formats/field_member.h"
 
 enum { POLL_MS = 200 };
-
-/* Workers before 0.4.1 have its feature level, but read no path columns of external tables. Any worker may get a retried task. */
-static bool workers_read_paths(const struct sql_query *q)
-{
-	const struct plan_query *bound = q->attempt.bound;
-	bool members = false;
-	size_t n = 0;
-	for (size_t i = 0; i < bound->n_tables; i++)
-		members |= field_member_any(field_kids(bound->tables[i]->lake));
-	if (!members)
-		return true;
-	autofree struct cluster_node *all =
-		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
-	for (size_t i = 0; i < n; i++)
-		if (all[i].alive && !all[i].delete_lists) /* new in the same release */
-			return false;
-	return true;
-}
 
 static const char as_fast[] = "it is as fast without the cache";
 
@@ -79,7 +60,6 @@ int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
 	const bool on = cx->cached && !q->single_node && !cx->txn,
 		   fast = on && sql_query_is_fast(q);
 	in->cache = on && !fast ? &cx->cache : NULL;
-	in->paths &= workers_read_paths(q);
 	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
 	if (rc == 0 && fast && scans_enough(q))
 		q->attempt.dag->cached.why = as_fast;

@@ -1,5 +1,4 @@
 /* Using and making generic plans (plancache/generic.h). */
-#include "engine/catalog/state/level.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/pruning.h"
@@ -119,11 +118,6 @@ void sql_query_refresh_generic(struct sql_query *q)
 	(void)adopt(q, p, NULL);
 }
 
-static int64_t aggregation_rows(const struct sql_query *q)
-{
-	return meta_level_reached(q->cx->server->meta, META_LEVEL_13) ? q->cx->preagg_rows : 0;
-}
-
 static bool may_aggregate(const struct sql_query *q, int64_t rows)
 {
 	return q->cx->preagg_rows && rows >= q->cx->preagg_rows;
@@ -174,20 +168,19 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 	if (!maker)
 		sql_query_list_nodes(q);
 	q->attempt.bound = bound;
-	const struct plan_input in = {
-		.nodes = q->attempt.nodes,
-		.n_nodes = q->attempt.n_nodes,
-		.s3_json = g->shared_data ? conf_s3_latest(server->s3_json) : NULL,
-		.spread = str_hash(str_of(q->cx->query_id), 0),
-		.optimise = make_logical,
-		.optimise_arg = maker,
-		.settings = g->shared_data ? sql_query_exchange(q) : NULL,
-		.stats = server->stats,
-		.shards = g->shared_data && meta_level_reached(server->meta, META_LEVEL_15),
-		.preagg_rows = maker || values ? aggregation_rows(q) : 0,
-		.summaries = q->cx->summaries,
-		.everywhere_rows = server->everywhere_rows
-	};
+	const struct plan_input in = { .nodes = q->attempt.nodes,
+		                       .n_nodes = q->attempt.n_nodes,
+		                       .s3_json = g->shared_data ? conf_s3_latest(server->s3_json)
+		                                                 : NULL,
+		                       .spread = str_hash(str_of(q->cx->query_id), 0),
+		                       .optimise = make_logical,
+		                       .optimise_arg = maker,
+		                       .settings = g->shared_data ? sql_query_exchange(q) : NULL,
+		                       .stats = server->stats,
+		                       .shards = g->shared_data,
+		                       .preagg_rows = maker || values ? q->cx->preagg_rows : 0,
+		                       .summaries = q->cx->summaries,
+		                       .everywhere_rows = server->everywhere_rows };
 	_cleanup_json_ json_t *logical =
 		values ? sql_logical_instance(g->logical.plan, values) : NULL;
 	struct coord_dag *d = plan_generic_dag(g->plan, &run, &in, logical);

@@ -58,7 +58,6 @@ static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
 		if (q->attempt.nodes[i].id != d->nodes[i].id ||
 		    q->attempt.nodes[i].role != d->nodes[i].role ||
 		    q->attempt.nodes[i].spot != d->nodes[i].spot ||
-		    q->attempt.nodes[i].delete_lists != d->nodes[i].delete_lists ||
 		    strcmp(q->attempt.nodes[i].rpc, d->nodes[i].rpc) != 0)
 			return false;
 	return true;
