@@ -34,6 +34,16 @@ def session(engine):
         yield ask
 
 
+def outcome(ask, sql):
+    """The rows, or the error for an invalid constant."""
+    try:
+        return ask(sql)
+    except pymysql.MySQLError as error:
+        if error.args[0] != 1525:
+            raise
+        return error.args
+
+
 def counter(engine, name):
     with urllib.request.urlopen(f"http://127.0.0.1:{engine.http_port}/metrics") as reply:
         return float(re.search(rf"^roost_fe_{name}_total (\S+)", reply.read().decode(), re.MULTILINE)[1])
@@ -108,7 +118,7 @@ def test_a_value_that_changes_the_binding_gets_its_own_plan(engine, query, value
             create(ask, "typed")
             ask(f"INSERT INTO typed VALUES ('{day(0)}', 'b', 1), ('{day(1)}', 'c', 2), ('{day(2)}', '07', 3)")
         for value in values:
-            assert ask(query.format(value)) == planned(query.format(value)), value
+            assert outcome(ask, query.format(value)) == outcome(planned, query.format(value)), value
 
 
 @pytest.mark.parametrize(("name", "storage", "large"), [("one_be", LOCAL, False), ("one_cn", SHARED, False),

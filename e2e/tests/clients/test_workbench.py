@@ -73,7 +73,7 @@ def test_each_bar_has_a_label(page):
 
 
 def test_the_editor_shows_warnings(page):
-    page.ask("SELECT count(*) FROM sales WHERE day >= '01.02.2026'", "1 row")
+    page.ask("SELECT CAST('01.02.2026' AS DATE)", "1 row")
     page.shows("warnings", "Warning 1292")
 
 

@@ -11,6 +11,7 @@ import pymysql
 import pytest
 
 from engine_fixture import Engine
+from faults_fixture import refused
 
 D = decimal.Decimal
 TYPES = {
@@ -279,8 +280,13 @@ def test_constants_are_compared_as_columns_are(engine):
     wrong = []
     for kind in TYPES:
         for value in pick.sample(TEXTS, 8):
-            rows = engine.sql(f"SELECT k, `{kind}` = '{value}', `{kind}` < '{value}' FROM border ORDER BY k", database="v")
             want = [tuple(compared(kind, v, "x", value, order) for order in (False, True)) for v in engine.border[kind]]
+            try:
+                rows = engine.sql(f"SELECT k, `{kind}` = '{value}', `{kind}` < '{value}' FROM border ORDER BY k", database="v")
+            except pymysql.MySQLError as error:  # only a constant that would be NULL is rejected
+                if error.args[0] != 1525 or set(want) != {(None, None)}:
+                    wrong.append((TYPES[kind], value, error, want))
+                continue
             found = engine.sql(f"SELECT k FROM border WHERE `{kind}` = '{value}' ORDER BY k", database="v")
             if kind == "h":  # compared as it is, where a column of texts would have to be a DECIMAL(38, 9)
                 rows, want = ([tuple(v or 0 for v in r) for r in x] for x in (rows, want))
@@ -295,7 +301,7 @@ ANSWERS = [
     ("1000000 * 1000000, CAST(100 AS TINYINT) + CAST(100 AS TINYINT)", (10 ** 12, 200)),
     ("10.50 / 3, 7.00 / 0, 1 / 4, 5.5 % 0, 7 DIV 2", (D("3.50000000"), None, 0.25, None, 3)),
     ("CASE WHEN 1 = 1 THEN '6.5' ELSE 0 END, IF(1 = 2, 'x', 0), COALESCE(NULL, 4, '-')", ("6.5", "0", "4")),
-    ("'12.4' = 12, '2.4' > 2, 12 IN ('12', 'x'), '2024-01-31' = DATE '2024-01-31'", (0, 1, 1, 1)),
+    ("'12.4' = 12, '2.4' > 2, 12 IN ('12', '1.5'), '2024-01-31' = DATE '2024-01-31'", (0, 1, 1, 1)),
     ("CAST(TRUE AS STRING), CAST(0.5E0 AS STRING), CONCAT(1.50, '-', TRUE)", ("1", "0.5", "1.50-1")),
     ("YEAR('20240131'), MONTH('24-5-6'), DATE('2024-01-31 10:00:00')", (2024, 5, datetime.date(2024, 1, 31))),
     ("TIMESTAMPDIFF(MONTH, '2024-01-31', '2024-02-29'), TIMESTAMPDIFF(YEAR, '2024-02-29', '2025-03-01')", (0, 1)),
@@ -569,11 +575,13 @@ def test_zones_are_converted_or_refused(engine):
 
 def test_a_kept_plan_is_for_literals_of_its_kind(engine):
     """The same statement with another text: what is a day, and what says one in another way or none."""
-    want = {"2024-01-31": 1, "24-1-31": 1, "20240131": 1, "soon": 0, "2024-01-30": 0, "2024-02-30": 0, "2024-01-31 00:00:00": 1,
-            "2024-01-31 10:00:00": 0}
+    want = {"2024-01-31": 1, "24-1-31": 1, "20240131": 1, "2024-01-30": 0, "2024-01-31 00:00:00": 1, "2024-01-31 10:00:00": 0}
     for _ in range(3):
         for text_, rows in want.items():
-            assert len(engine.sql(f"SELECT k FROM border WHERE d = '{text_}'", database="v")) == rows, text_
+            assert len(engine.sql(f"SELECT k FROM v.border WHERE d = '{text_}'")) == rows, text_
+        for text_ in ("soon", "2024-02-30"):
+            refused(engine, f"SELECT k FROM v.border WHERE d = '{text_}'", 1525)
     for _ in range(3):
-        for text_, rows in {"12": 1, "12.0": 1, "12.4": 0, "soon": 0, " 12": 1}.items():
-            assert len(engine.sql(f"SELECT k FROM border WHERE i = '{text_}'", database="v")) == rows, text_
+        for text_, rows in {"12": 1, "12.0": 1, "12.4": 0, " 12": 1}.items():
+            assert len(engine.sql(f"SELECT k FROM v.border WHERE i = '{text_}'")) == rows, text_
+        refused(engine, "SELECT k FROM v.border WHERE i = 'soon'", 1525)

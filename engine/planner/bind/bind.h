@@ -30,6 +30,8 @@ enum {
 #define BIND_QUALIFIER "qualifier"
 /* Key of an entry of WITH RECURSIVE, until it is typed: for each column, whether its first part is an explicit CAST. */
 #define BIND_CASTS "casts"
+/* Marks a condition whose literals were read from a column, so that one which does not convert is NULL. */
+#define BIND_FROM_COLUMN "from_column"
 /* Key of the root of a write's query: the name of the column that each item is stored in, or null. Errors of strict.h use them. */
 #define BIND_TARGETS "target_names"
 #define BIND_PROBED "__probed"

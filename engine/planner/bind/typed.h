@@ -21,6 +21,13 @@ struct typed_row { /* of a query or a relation */
 	size_t n;
 };
 
+/* The place of an expression decides what becomes of a constant in it that cannot be converted. */
+enum typed_place {
+	TYPED_ELSEWHERE,   /* The constant is NULL, with a warning. */
+	TYPED_COMPARED,    /* The statement fails. */
+	TYPED_FROM_COLUMN, /* The constant was read from a column, so it is NULL. */
+};
+
 struct typed {
 	struct plan_query *q;
 	const struct bind_catalog *catalog;
@@ -45,7 +52,9 @@ struct typed {
 	struct types_type noted;
 	/* computes_nan is true if the statement may compute NaN. It is valid once has_sought_nan is set. */
 	bool has_sought_nan, computes_nan;
-	json_t *probes; /* for the catalog's check_types, or NULL */
+	enum typed_place place;
+	bool has_invalid_operand; /* err is set, and the expression at hand must fail. */
+	json_t *probes;           /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
 
@@ -163,6 +172,7 @@ int bind_typed_check(const struct typed_call *c, const char *name);
 /* Adds a warning to the query if e is a constant, of type `from`, that is no value of the type `to`. */
 void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to);
 void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to);
+enum typed_place bind_typed_place(json_t *e, enum typed_place outer);
 void bind_typed_add_warning(struct typed *t, const char *message);
 /* Whether the form of the bound string e shows that it is a date with a four-digit year. */
 bool bind_typed_formats_date(const json_t *e);

@@ -585,7 +585,11 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 	if (t->catalog->strict && bind_take_lenient(e))
 		t->strict = false;
 	t->widens_decimals = widens && !bind_is_group_key(t->ordinary_keys, e);
-	const int rc = ast_blame(e, t->err, value(t, e, ret));
+	const enum typed_place place = t->place;
+	t->place = bind_typed_place(e, place);
+	int rc = value(t, e, ret);
+	rc = ast_blame(e, t->err, t->has_invalid_operand ? t->err->code : rc);
+	t->place = place;
 	t->widens_decimals = widens;
 	t->strict = strict;
 	if (rc == 0 && t->probes)

@@ -1,6 +1,7 @@
-/* Warnings about constants that cannot be converted. They become NULL, as in StarRocks, so a filter silently matches nothing. */
+/* Constants that cannot be converted. They are NULL, as in StarRocks, except in a comparison, which would silently match nothing. */
 #include <string.h>
 
+#include "engine/common/sqlerr.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -138,15 +139,37 @@ void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct 
 
 void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to)
 {
-	if (json_array_size(t->q->warnings) >= WARNINGS_MAX)
-		return;
 	size_t len = strnlen(text, QUOTED_MAX);
 	while (len && ((unsigned char)text[len] & UTF8_MASK) == UTF8_CONTINUATION)
 		len--;
 	autofree char *type = bind_typed_shown(to);
 	autofree char *message = xasprintf("Incorrect %s value: '%.*s%s'", type, (int)len, text,
 	                                   text[len] ? "..." : "");
-	bind_typed_add_warning(t, message);
+	if (t->place == TYPED_COMPARED && !t->has_invalid_operand) {
+		(void)err_set(t->err, SQL_ERR(1525), "%s", message);
+		t->has_invalid_operand = true;
+	} else if (t->place == TYPED_ELSEWHERE && json_array_size(t->q->warnings) < WARNINGS_MAX) {
+		bind_typed_add_warning(t, message);
+	}
+}
+
+enum typed_place bind_typed_place(json_t *e, enum typed_place outer)
+{
+	if (json_object_del(e, BIND_FROM_COLUMN) == 0 || outer == TYPED_FROM_COLUMN)
+		return TYPED_FROM_COLUMN;
+	const char *class = ast_class(e);
+	if (bind_is_one_of(class, "COMPARISON BETWEEN") ||
+	    bind_is_one_of(ast_type(e), "COMPARE_IN COMPARE_NOT_IN") ||
+	    data_is(e, "subquery_type", "ANY"))
+		return TYPED_COMPARED;
+	if (outer != TYPED_COMPARED || !bind_is_one_of(class, "CAST FUNCTION CALL"))
+		return TYPED_ELSEWHERE;
+	/* These functions expect a NULL. */
+	const char *name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
+	return data_get_bool(e, "try_cast", false) ||
+	                       bind_is_one_of(name, "if ifnull nvl nvl2 isnull isnotnull")
+	               ? TYPED_ELSEWHERE
+	               : TYPED_COMPARED;
 }
 
 void bind_typed_add_warning(struct typed *t, const char *message)

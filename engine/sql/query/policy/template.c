@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/bind.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -225,6 +226,7 @@ static json_t *filled(json_t *e, struct row *row)
 	json_t *copy = json_deep_copy(e);
 	ast_replace(copy, value_of, row);
 	drop_unused_escape(copy);
+	json_object_set_new(copy, BIND_FROM_COLUMN, json_true());
 	return copy;
 }
 
@@ -239,8 +241,9 @@ static json_t *list_of(const json_t *subject, json_t *item, const json_t *found)
 			                 item));
 	if (json_array_size(children) == 1)
 		return sql_condition_constant(false);
-	return json_pack("{s:s, s:s, s:s, s:O, s:b}", "class", "OPERATOR", "type", "COMPARE_IN",
-	                 "alias", "", "children", children, "from_subquery", true);
+	return json_pack("{s:s, s:s, s:s, s:O, s:b, s:b}", "class", "OPERATOR", "type",
+	                 "COMPARE_IN", "alias", "", "children", children, "from_subquery", true,
+	                 BIND_FROM_COLUMN, true);
 }
 
 json_t *sql_template_fill(const struct sql_template *t, const json_t *found)
