@@ -88,18 +88,20 @@ static void choose_owners(const struct act_pass *p, struct item *items, size_t n
 	}
 }
 
-/* Without a cluster there is nothing to drop, and the finalizer must not hold up the deletion of a namespace. */
+/* Without a cluster there is nothing to change, and the finalizer must not hold up the deletion of a namespace. */
 static void finalize(struct session *s, struct item *item)
 {
-	const json_t *cr = s->pass->cr;
-	bool drops = item->owns && cr && !is_deleted(cr) &&
-	             data_is(item->resource, "spec.reclaimPolicy", "delete") &&
-	             data_has(data_get(item->resource, "metadata.finalizers"), FINALIZER);
+	const json_t *cr = s->pass->cr, *r = item->resource;
+	bool drops = data_is(r, "spec.reclaimPolicy", "delete");
+	bool closes = data_is(r, "spec.reclaimPolicy", "retain") &&
+	              !data_is(r, "kind", OBSERVE_DATABASE_KIND.kind);
+	bool acts = (drops || closes) && item->owns && cr && !is_deleted(cr) &&
+	            data_has(data_get(r, "metadata.finalizers"), FINALIZER);
 	item->result.reason = NULL;
-	if (drops && !s->sql)
+	if (acts && !s->sql)
 		refuse(item, "ClusterUnavailable", s->unavailable.msg);
-	else if (drops)
-		observe_sql_drop(s->sql, item->resource, &item->result);
+	else if (acts)
+		(drops ? observe_sql_drop : observe_sql_end_access)(s->sql, r, &item->result);
 	if (!item->result.reason)
 		(void)set_finalizer(s->pass, item->resource, false);
 }

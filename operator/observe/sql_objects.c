@@ -177,6 +177,16 @@ static void set_password(struct observe_sql *s, const json_t *user, bool exists,
 		fail(result, "PasswordRefused", shown, err.msg);
 }
 
+static void set_locked(struct observe_sql *s, const json_t *user, bool locked,
+                       struct observe_sql_result *result)
+{
+	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
+	(void)buf_adds(&statement, "ALTER ");
+	add_object(user, "", &statement);
+	(void)buf_adds(&statement, locked ? " ACCOUNT LOCK" : " ACCOUNT UNLOCK");
+	change(s, &statement, "Refused", result);
+}
+
 static void create_user(struct observe_sql *s, const json_t *user, bool exists,
                         struct observe_sql_result *result)
 {
@@ -197,6 +207,9 @@ static void create_user(struct observe_sql *s, const json_t *user, bool exists,
 	else if (!exists || !data_is(user, "status.passwordVersion", version))
 		set_password(s, user, exists, password, result);
 	mem_free_secret(password);
+	/* Only a new resource unlocks, so an administrator's lock of a declared user stays. */
+	if (!result->reason && exists && !data_get(user, "status.passwordVersion"))
+		set_locked(s, user, false, result);
 	if (!result->reason)
 		json_object_set_new(result->status, "passwordVersion", json_string(version));
 }
@@ -229,27 +242,45 @@ static void change_grants(struct observe_sql *s, json_t *these, const json_t *ex
 	}
 }
 
+static void set_grants(struct observe_sql *s, const json_t *resource, json_t *declared,
+                       struct observe_sql_result *result)
+{
+	bool user = kind_of(resource) == USERS;
+	autofree char *name = listed_name(resource);
+	_cleanup_json_ json_t *held = json_object();
+	_cleanup_buf_ struct buf account = BUF_INIT(STATEMENT_MAX);
+	observe_grants_held(&s->lists[user ? USER_GRANTS : ROLE_GRANTS], name, held);
+	observe_roles_held(&s->lists[ROLE_EDGES], user ? "TO_USER" : "TO_ROLE", name, held);
+	add_object(resource, "", &account);
+	change_grants(s, held, declared, true, buf_cstr(&account), result);
+	change_grants(s, declared, held, false, buf_cstr(&account), result);
+}
+
 void observe_sql_grant(struct observe_sql *s, const json_t *resource,
                        struct observe_sql_result *result)
 {
 	enum listing kind = kind_of(resource);
 	autofree char *name = listed_name(resource);
-	_cleanup_json_ json_t *declared = json_object(), *held = json_object();
-	_cleanup_buf_ struct buf account = BUF_INIT(STATEMENT_MAX);
+	_cleanup_json_ json_t *declared = json_object();
 	struct err err = ERR_INIT;
 	/* An existing user loses privileges even while its Secret is missing. */
 	if (kind == DATABASES || (result->reason && !is_listed(s, kind, name)))
 		return;
-	if (observe_grants_declared(data_get(resource, "spec"), declared, &err) < 0) {
+	if (observe_grants_declared(data_get(resource, "spec"), declared, &err) < 0)
 		fail(result, "InvalidGrant", "no privilege was changed", err.msg);
-		return;
-	}
-	observe_grants_held(&s->lists[kind == USERS ? USER_GRANTS : ROLE_GRANTS], name, held);
-	observe_roles_held(&s->lists[ROLE_EDGES], kind == USERS ? "TO_USER" : "TO_ROLE", name,
-	                   held);
-	add_object(resource, "", &account);
-	change_grants(s, held, declared, true, buf_cstr(&account), result);
-	change_grants(s, declared, held, false, buf_cstr(&account), result);
+	else
+		set_grants(s, resource, declared, result);
+}
+
+void observe_sql_end_access(struct observe_sql *s, const json_t *resource,
+                            struct observe_sql_result *result)
+{
+	autofree char *name = listed_name(resource);
+	_cleanup_json_ json_t *none = json_object();
+	if (kind_of(resource) == ROLES)
+		set_grants(s, resource, none, result);
+	else if (is_listed(s, USERS, name))
+		set_locked(s, resource, true, result);
 }
 
 void observe_sql_drop(struct observe_sql *s, const json_t *resource,

@@ -165,6 +165,27 @@ def test_accounts_follow_their_resources(site):
     assert sql("SHOW USERS") == (("'root'@'%'",),)
 
 
+def test_deleting_a_resource_ends_its_access(site):
+    def declare(name, **more):
+        site.put("RoostRole", name, name=name, grants=[grant("SELECT", "TABLE")], **more)
+        site.put("RoostUser", name, name=name, passwordSecret={"name": "password"}, roles=[name], **more)
+        for kind in "roostrole", "roostuser":
+            site.wait(f"{kind}/{name}", "Applied")
+
+    site.put("Secret", "password", password="plum")
+    declare("ann")
+    declare("bo", reclaimPolicy="orphan")
+    site.kubectl("delete", "roostusers,roostroles", "--all", timeout=120)
+    assert not site.logs_in("ann", "plum") and site.grants("ROLE ann") == []
+    assert site.logs_in("bo", "plum") and site.grants("ROLE bo")
+    declare("ann")
+    assert site.logs_in("ann", "plum") and site.grants("ROLE ann")
+    site.kubectl("delete", "starrockscluster/c")
+    site.wait("roostuser/ann", "ClusterUnavailable")
+    site.kubectl("delete", "roostusers,roostroles", "--all", timeout=120)
+    assert site.logs_in("ann", "plum") and site.grants("ROLE ann")
+
+
 def test_a_stuck_restore_holds_only_an_empty_cluster(site):
     repository = {"location": "s3://roost/saved"}
     site.put("RoostRestore", "stuck", snapshot="none", repository=repository | {"credentialsSecret": "lost"})

@@ -37,9 +37,9 @@ spec:
                 x-kubernetes-validations: [{rule: self == oldSelf, message: name is immutable}]
               reclaimPolicy:
                 type: string
-                enum: [retain, delete]
+                enum: [retain, delete, orphan]
                 default: retain
-                description: Whether deleting this resource drops the user.
+                description: Deleting this resource locks the user (retain), drops it (delete) or leaves it unchanged (orphan).
               host:
                 type: string
                 pattern: '^[0-9a-z.:%_]{1,58}$'

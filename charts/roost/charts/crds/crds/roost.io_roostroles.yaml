@@ -41,9 +41,9 @@ spec:
                 x-kubernetes-validations: [{rule: self == oldSelf, message: name is immutable}]
               reclaimPolicy:
                 type: string
-                enum: [retain, delete]
+                enum: [retain, delete, orphan]
                 default: retain
-                description: Whether deleting this resource drops the role.
+                description: Deleting this resource revokes the role's grants (retain), drops it (delete) or leaves it unchanged (orphan).
               roles:
                 type: array
                 maxItems: 256
