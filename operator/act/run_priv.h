@@ -158,7 +158,7 @@ void act_add_refused(const struct worker *w, json_t *world);
 void act_add_logs(struct worker *w, struct record *rec, json_t *world);
 /* The last line that says something, without its time and without what follows a word like "password="; malloc'd. */
 char *act_last_words(const char *log);
-/* world.warnings, asked of the server only while something is stuck. */
+/* world.warnings and world.classless, asked of the server only while something is stuck. */
 void act_add_warnings(struct worker *w, json_t *world);
 
 #endif

@@ -98,6 +98,34 @@ static void look_object(struct worker *w, json_t *world, const json_t *object)
 	}
 }
 
+static bool is_unschedulable(const json_t *pod)
+{
+	DATA_EACH(condition, data_get(pod, "status.conditions"))
+		if (data_is(condition, "type", "PodScheduled"))
+			return data_is(condition, "status", "False");
+	return false;
+}
+
+/* The API server writes the default StorageClass into a claim, so one without a class has found none. */
+static void add_classless_claim(struct worker *w, json_t *world)
+{
+	unsigned n = 0;
+	DATA_EACH(pod, json_object_get(world, "pods")) {
+		DATA_EACH(volume, is_unschedulable(pod) ? data_get(pod, "spec.volumes") : NULL) {
+			const char *name = data_get_str(volume, "persistentVolumeClaim.claimName");
+			const struct kube_ref ref = { &KUBE_PVC,
+				                      data_text(pod, "metadata.namespace"), name,
+				                      NULL };
+			_cleanup_json_ json_t *claim = NULL;
+			if (name && n++ < SUSPECTS_MAX &&
+			    kube_get(w->kube, &ref, &claim, &(struct err)ERR_INIT) == 0 &&
+			    !data_get(claim, "spec.storageClassName") &&
+			    !data_get(claim, "spec.volumeName"))
+				json_object_set_new(world, "classless", json_string(name));
+		}
+	}
+}
+
 void act_add_warnings(struct worker *w, json_t *world)
 {
 	const char *key;
@@ -106,6 +134,7 @@ void act_add_warnings(struct worker *w, json_t *world)
 	unsigned n = 0;
 	int64_t now = data_get_int(world, "now_ms", 0);
 	json_object_set_new(world, "warnings", json_object());
+	add_classless_claim(w, world);
 	json_object_foreach(json_object_get(world, "objects"), key, object)
 	{
 		if (n < SUSPECTS_MAX && suspect(object, now)) {

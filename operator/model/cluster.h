@@ -34,6 +34,7 @@ struct model_part {
 	int64_t replicas;
 	char *image;
 	bool run_as_non_root, read_only_root;
+	bool spread; /* the pods prefer different machines and zones; the planner decides */
 	/* -1: not given; 0 removes the probe */
 	int64_t startup_s, liveness_s, readiness_s;
 	int64_t grace_s;           /* terminationGracePeriodSeconds, else made from drainSeconds */

@@ -26,14 +26,25 @@ static bool split_pair(struct str line, struct str *ret_key, struct str *ret_val
 	return false;
 }
 
-struct str model_conf_value(struct str text, const char *key)
+static struct str last_value(struct str text, const char *key,
+                             bool (*same)(struct str, const char *))
 {
 	struct str found = { NULL, 0 };
 	struct str line, k, v;
 	while (str_split(&text, '\n', &line))
-		if (split_pair(line, &k, &v) && str_caseeqs(k, key))
+		if (split_pair(line, &k, &v) && same(k, key))
 			found = v;
 	return found;
+}
+
+struct str model_conf_value(struct str text, const char *key)
+{
+	return last_value(text, key, str_caseeqs);
+}
+
+struct str model_conf_exact(struct str text, const char *key)
+{
+	return last_value(text, key, str_eqs);
 }
 
 static int port_of(struct str text, const char *key, int absent)

@@ -5,7 +5,8 @@
 
 #include "lib/data/json.h"
 #include "lib/kube/kinds.h"
-#include "operator/plan/step_priv.h"
+#include "operator/plan/change/data_volumes.h"
+#include "operator/plan/change/defaults.h"
 
 enum { FE_FRESH_MS = 30000 };
 
@@ -171,11 +172,14 @@ static int render_possible(struct step *s, enum render_object what, const json_t
 {
 	struct model_cluster m = *s->m;
 	enum model_role role = what == RENDER_OBSERVER_SET ? MODEL_FE : set_role(what);
-	_cleanup_json_ json_t *volumes = NULL;
-	if (live && (role == MODEL_FE || role == MODEL_BE))
-		volumes = step_storage(s, role, live);
-	if (volumes)
-		m.part[role].volumes = volumes;
+	_cleanup_json_ json_t *wanted = NULL, *possible = NULL;
+	if (role == MODEL_FE || role == MODEL_BE) {
+		wanted = step_data_volumes(s, role, live);
+		possible = live ? step_storage(s, role, live, wanted) : json_incref(wanted);
+		m.part[role].volumes = possible;
+	}
+	if (set_role(what) != MODEL_ROLES)
+		step_pod_defaults(s, role, &m);
 	return render_object(&m, what, values, s->options, ret, err);
 }
 

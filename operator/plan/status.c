@@ -239,10 +239,10 @@ static char *waiting_since(const json_t *before, const char *waiting, int64_t no
 static bool transient(const char *reason)
 {
 	static const char *const list[] = {
-		"Unschedulable",    "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
-		"ErrImagePull",     "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
-		"NotAlive",         "SchedulerError", "NodeLost",           "Evicted",
-		"AutoscalerFailing"
+		"Unschedulable",     "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
+		"ErrImagePull",      "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
+		"NotAlive",          "SchedulerError", "NodeLost",           "Evicted",
+		"AutoscalerFailing", "NoStorageClass"
 	};
 	for (size_t i = 0; i < ARRAY_LEN(list); i++)
 		if (strcmp(list[i], reason) == 0)

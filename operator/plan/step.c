@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/everyday/lost.h"
 #include "operator/plan/everyday/restore.h"
@@ -195,6 +196,7 @@ static void run_passes(struct step *s, struct model_cluster *m)
 	step_scale_backends(s, m);
 	step_find_autoscaler(s, m);
 	plan_objects(s);
+	step_classless_claim(s);
 	/* After the sets were written, so that replacements get the new template. */
 	step_lost(s);
 	/* Dead nodes are forgotten after the statements of those that leave in order. */

@@ -15,6 +15,7 @@
  * lost_nodes {name: {zone, inferred}}: the Nodes of its pods that do not respond; inferred: from a pod, since Nodes may not be read.
  * rival: "Kind/name" of an object that upstream's operator goes on writing; absent while there is none.
  * unissued: why the certificate of spec.tls.issue could not be issued; absent otherwise.
+ * classless: the name of a claim without a StorageClass that keeps a pod from being scheduled; absent while there is none.
  * unkept: what the server dropped of the last status, absent when it kept all.
  * handover_ms: for how long plans have asked for another leader; absent while they do not.
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.

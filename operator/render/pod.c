@@ -220,6 +220,33 @@ static json_t *pod_labels(const struct model_cluster *m, enum model_role role)
 	return labels;
 }
 
+static json_t *avoid_peers(const struct model_cluster *m, enum model_role role,
+                           const char *topology, int weight)
+{
+	return json_pack("{s:i, s:{s:s, s:{s:{s:o}}}}", "weight", weight, "podAffinityTerm",
+	                 "topologyKey", topology, "labelSelector", "matchLabels",
+	                 "app.starrocks.ownerreference/name",
+	                 json_sprintf("%s-%s", m->name, MODEL_ROLE_NAME[role]));
+}
+
+/* Topology spread constraints would ignore every Node without a zone label. */
+json_t *render_spread(const struct model_cluster *m, enum model_role role)
+{
+	return json_pack("{s:[o, o]}", "preferredDuringSchedulingIgnoredDuringExecution",
+	                 avoid_peers(m, role, "kubernetes.io/hostname", 100),
+	                 avoid_peers(m, role, "topology.kubernetes.io/zone", 50));
+}
+
+static json_t *pod_affinity(const struct model_cluster *m, enum model_role role)
+{
+	json_t *affinity = json_deep_copy(data_get(m->part[role].spec, "affinity"));
+	if (!m->part[role].spread)
+		return affinity;
+	affinity = affinity ? affinity : json_object();
+	json_object_set_new(affinity, "podAntiAffinity", render_spread(m, role));
+	return affinity;
+}
+
 static json_t *update_strategy(const struct model_part *p, enum model_role role)
 {
 	if (role == MODEL_CN) {
@@ -316,6 +343,7 @@ int render_pod(const struct model_cluster *m, enum model_role role,
 		                                "value", json_sprintf("%lld", (long long)hold)));
 	json_object_set_new(pod, "ports", pod_ports(&p->ports, role));
 	json_object_set_new(pod, "preStop", pre_stop(p, role));
+	set_unless_null(pod, "affinity", pod_affinity(m, role));
 	set_unless_null(pod, "updateStrategy", update_strategy(p, role));
 	if (role == MODEL_FE && m->dr.running) {
 		recovery(m, pod);

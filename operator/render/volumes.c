@@ -83,7 +83,7 @@ static void add_claim(struct lists *l, const json_t *v, bool ephemeral)
 	add(l, name, data_get_str(v, "mountPath"), data_get_str(v, "subPath"), source);
 }
 
-static bool is_dropped(const json_t *v)
+bool render_is_dropped(const json_t *v)
 {
 	const char *size = data_get_str(v, "storageSize");
 	return size && *size == '0';
@@ -95,8 +95,8 @@ bool render_is_claim(const json_t *v)
 	if (json_is_object(data_get(v, "csi")))
 		return false;
 	if (!class)
-		return !is_dropped(v) && !json_is_object(data_get(v, "hostPath"));
-	return !is_dropped(v) && strcasecmp(class, "emptyDir") != 0 &&
+		return !render_is_dropped(v) && !json_is_object(data_get(v, "hostPath"));
+	return !render_is_dropped(v) && strcasecmp(class, "emptyDir") != 0 &&
 	       strcasecmp(class, "hostPath") != 0;
 }
 
@@ -108,7 +108,7 @@ static void add_storage(struct lists *l, const struct model_part *p, bool epheme
 	{
 		const char *class = data_get_str(v, "storageClassName");
 		const json_t *host = data_get(v, "hostPath");
-		if (is_dropped(v))
+		if (render_is_dropped(v))
 			continue;
 		if (render_is_claim(v))
 			add_claim(l, v, ephemeral);

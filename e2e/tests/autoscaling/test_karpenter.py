@@ -71,7 +71,8 @@ def placed(karpenter, tmp_path):
     doc = next(d for d in yaml.safe_load_all((KARPENTER / "cluster.yaml").read_text()) if d["kind"] == "StarRocksCluster")
     doc["metadata"]["namespace"] = namespace
     for part in doc["spec"].values():
-        part.pop("storageVolumes", None)
+        for volume in part.get("storageVolumes", ()):
+            volume["storageClassName"] = "emptyDir"
     (tmp_path / "token").write_text("stub-token\n")
     with StubScaler(2) as scaler, operators(karpenter, namespace, tmp_path) as start:
         karpenter.apply([doc])

@@ -92,6 +92,11 @@ def test_what_the_cr_drops_is_dropped_from_adopted_objects(kwok_plane, kwok_name
         wait_until("the status is ours", lambda: condition(plane, ns, "Ready", name), 60)
         plane.kubectl("-n", ns, "patch", "src", name, "--type=json",
                       "-p", '[{"op":"remove","path":"/spec/starRocksBeSpec/limits"}]')
+        wait_until("the restart is held", lambda: condition(plane, ns, "Degraded", name).get("reason") == "RestartWouldLoseData", 30)
+        assert container()["resources"]["limits"]
+        disposable = [{"name": "be-data", "mountPath": "/opt/starrocks/be/storage", "storageClassName": "emptyDir"}]
+        plane.kubectl("-n", ns, "patch", "src", name, "--type=merge",
+                      "-p", json.dumps({"spec": {"starRocksBeSpec": {"storageVolumes": disposable}}}))
         wait_until("limits are gone", lambda: "limits" not in container()["resources"], 30)
 
 

@@ -17,6 +17,9 @@ from engine_fixture import free_ports
 from operator_fixture import condition, cr, part
 from cluster_status import events, generic_status, make_ready, pods, wait_cluster_ready
 
+# Without a class, the claim would be the reason for an unschedulable pod.
+META = [{"name": "fe-meta", "mountPath": "/opt/starrocks/fe/meta", "storageSize": "1Gi", "storageClassName": "standard"}]
+
 
 @pytest.mark.parametrize("status, reason, seen_as", [
     ({"containerStatuses": [{"name": "fe", "ready": False, "restartCount": 3, "image": "i", "imageID": "i", "state": {
@@ -30,7 +33,7 @@ from cluster_status import events, generic_status, make_ready, pods, wait_cluste
 def test_a_pods_own_reason_is_the_clusters(plane, plane_namespace, plane_start, status, reason, seen_as):
     ns = plane_namespace
     plane_start()
-    plane.apply([cr(ns, starRocksFeSpec=part())])
+    plane.apply([cr(ns, starRocksFeSpec=part(storageVolumes=META))])
     wait_until("the FE's pod", lambda: pods(plane, ns, "fe"), 60)
     plane.set_status(ns, "pod", "c-fe-0", {"phase": "Pending", **status})
     wait_until(f"Degraded by {reason}", lambda: condition(plane, ns, "Degraded").get("reason") == reason, 30)
@@ -86,7 +89,7 @@ def test_no_generation_is_called_ready_before_it_rolled_out(plane, plane_namespa
 def test_the_same_event_is_told_once(plane, plane_namespace, plane_start):
     ns = plane_namespace
     plane_start()
-    plane.apply([cr(ns, starRocksFeSpec=part())])
+    plane.apply([cr(ns, starRocksFeSpec=part(storageVolumes=META))])
     wait_cluster_ready(plane, ns)
     bad = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "full"}]}
     for _ in range(3):
@@ -182,7 +185,7 @@ def test_hibernation_keeps_volumes_and_wakes_intact(plane, plane_namespace, plan
     roles = ("fe", "be", "cn")
     wait_cluster_ready(plane, ns, roles)
     claims = {c["metadata"]["uid"] for c in plane.get("-n", ns, "pvc")["items"]}
-    assert len(claims) == 2
+    assert len(claims) == 3
 
     def hold(role, finalizers):
         for pod in plane.get("-n", ns, "pods", "-l", f"app.kubernetes.io/component={role}")["items"]:

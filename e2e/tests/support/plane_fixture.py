@@ -125,7 +125,12 @@ class Plane(Cluster):
                    "--allocate-node-cidrs=false", CONTROLLERS + ("" if self.kwok else WITHOUT_KUBELET), *self.gates,
                    f"--flex-volume-plugin-dir={self.folder}/volume-plugins", *self.controller_flags)
         if self.kwok:
-            self.start("scheduler", BIN / "kube-scheduler", *common, f"--secure-port={self.scheduler_port}",
+            # Nothing provisions volumes here, so pods are placed with unbound claims.
+            (self.folder / "scheduler.json").write_text(json.dumps({
+                "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
+                "clientConnection": {"kubeconfig": str(self.kubeconfig)},
+                "profiles": [{"plugins": {"multiPoint": {"disabled": [{"name": "VolumeBinding"}, {"name": "VolumeZone"}]}}}]}))
+            self.start("scheduler", BIN / "kube-scheduler", *common, f"--config={self.folder}/scheduler.json", f"--secure-port={self.scheduler_port}",
                        f"--cert-dir={self.folder}/scheduler")
             self.start("kwok", BIN / "kwok", f"--kubeconfig={self.kubeconfig}", "--manage-all-nodes=false",
                        "--manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake", f"--server-address=127.0.0.1:{self.kwok_port}",

@@ -31,6 +31,8 @@ void step_tell_order(struct step *s);
 /* Whether the set's template would change for nothing but a new version of this program: then it stays, and only the number of
  * replicas is written (renewed.c). live may be NULL. */
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired);
+/* Whether applying desired, after step_only_renewed(), gives the set another template. */
+bool step_template_changes(const json_t *desired, const json_t *live);
 /* What is to be applied now of a set; false: nothing, this time. live may be NULL. */
 bool step_shape_set(struct step *s, enum model_role role, const json_t *live, json_t *desired);
 /* Writes only the replica count, if it differs. */
@@ -40,7 +42,8 @@ void step_only_replicas(struct step *s, const json_t *live, const json_t *desire
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired);
 bool step_expand(struct step *s, enum model_role role, const json_t *live, json_t *desired);
 /* The storageVolumes that the set can have: what is refused stays as it is, and is named (storage.c). */
-json_t *step_storage(struct step *s, enum model_role role, const json_t *live);
+json_t *step_storage(struct step *s, enum model_role role, const json_t *live,
+                     const json_t *wanted);
 /* NULL: the set has no such claim. */
 const json_t *step_claim(const json_t *set, const char *name);
 void step_order_claims(const json_t *live, json_t *desired);

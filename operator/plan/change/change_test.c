@@ -327,8 +327,8 @@ static void the_leader_is_last(void **state)
 static void volume(json_t *w, const char *size)
 {
 	data_set(w, "cr.spec.starRocksBeSpec.storageVolumes",
-	         json_pack("[{s:s, s:s, s:s}]", "name", "be-data", "mountPath", "/d", "storageSize",
-	                   size));
+	         json_pack("[{s:s, s:s, s:s}]", "name", "be-data", "mountPath",
+	                   "/opt/starrocks/be/storage", "storageSize", size));
 }
 
 /* A set that was made with it. */
@@ -374,7 +374,9 @@ static void volumes_grow_and_never_shrink(void **state)
 	}
 }
 
-#define DATA(more) "{\"name\":\"be-data\",\"mountPath\":\"/d\",\"storageSize\":\"10Gi\"" more "}"
+#define DATA(more)                                                 \
+	"{\"name\":\"be-data\",\"mountPath\":\"/opt/starrocks/be/" \
+	"storage\",\"storageSize\":\"10Gi\"" more "}"
 #define LOG(more) "{\"name\":\"be-log\",\"mountPath\":\"/l\"" more "}"
 
 /* The server would refuse all of it, in words of its own. The image of the same edit goes on, and pods keep what they mount. */
@@ -393,10 +395,12 @@ static void what_cannot_be_done_is_named_and_the_rest_is_done(void **state)
 		{ "storageVolumes", "[" DATA(",\"storageClassName\":\"fast\"") "]", "FixedField",
 		  "storageClassName (none) and cannot get fast" },
 		{ "storageVolumes",
-		  "[{\"name\":\"be-data\",\"mountPath\":\"/d\",\"storageSize\":\"5Gi\"}]",
+		  "[{\"name\":\"be-data\",\"mountPath\":\"/opt/starrocks/be/"
+		  "storage\",\"storageSize\":\"5Gi\"}]",
 		  "VolumeShrinkRefused", "has 10Gi and cannot shrink to 5Gi" },
 		{ "storageVolumes",
-		  "[{\"name\":\"be-data\",\"mountPath\":\"/d\",\"storageSize\":\"30Gi\"}]",
+		  "[{\"name\":\"be-data\",\"mountPath\":\"/opt/starrocks/be/"
+		  "storage\",\"storageSize\":\"30Gi\"}]",
 		  "VolumeGrowthRefused",
 		  "has 10Gi and cannot grow to 30Gi; put the old size back" },
 		{ "podManagementPolicy", "\"OrderedReady\"", "FixedField",

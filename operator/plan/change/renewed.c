@@ -108,6 +108,15 @@ static bool only_names_password(const struct step *s, enum model_role role, cons
 	return strncmp(data_text(live, MADE), made, DIGEST) == 0;
 }
 
+/* The digests also show removed fields, and ignore what a webhook adds. An adopted set has none yet. */
+bool step_template_changes(const json_t *desired, const json_t *live)
+{
+	const char *was = data_text(live, MADE), *now = data_text(desired, MADE);
+	if (strlen(was) != strlen(now) || strlen(now) < DIGEST)
+		return step_template_differs(desired, live);
+	return strcmp(was + DIGEST, now + DIGEST) != 0;
+}
+
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
 	const char *was = data_get_str(live, MADE);

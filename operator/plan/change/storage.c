@@ -180,13 +180,13 @@ static void put_back(struct storage *st, json_t *list)
 	}
 }
 
-json_t *step_storage(struct step *s, enum model_role role, const json_t *live)
+json_t *step_storage(struct step *s, enum model_role role, const json_t *live, const json_t *wanted)
 {
 	struct storage st = { .s = s, .role = role, .live = live };
 	json_t *list = json_array();
 	size_t i;
 	const json_t *v;
-	json_array_foreach(s->m->part[role].volumes, i, v)
+	json_array_foreach((json_t *)(uintptr_t)wanted, i, v)
 	{
 		const json_t *claim = step_claim(live, data_get_str(v, "name"));
 		json_t *one = render_is_claim(v) && !claim

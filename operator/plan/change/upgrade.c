@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/data/quantity.h"
+#include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/change/repair.h"
 
@@ -493,7 +494,7 @@ bool step_shape_set(struct step *s, enum model_role role, const json_t *live, js
 		return false;
 	}
 	step_config(s, role, live, desired);
-	if (step_only_renewed(s, role, live, desired))
+	if (step_only_renewed(s, role, live, desired) || step_data_holds(s, role, live, desired))
 		return false;
 	if (!live) {
 		choose_first_strategy(s, role, desired);

@@ -19,7 +19,7 @@ static json_t *running(void)
 		settle_set(w, "Deployment/c-cn", 0);
 	}
 	assert_string_equal(data_text(object_of(w, "ConfigMap/c-fe-founded"), "data.persistent"),
-	                    "false");
+	                    "true");
 	json_object_del(json_object_get(w, "cr"), "status");
 	return w;
 }
@@ -59,23 +59,22 @@ static void ready_and_the_budget_wait_for_replicas(void **state)
 	}
 }
 
-static void a_catalog_on_a_volume_is_recorded(void **state)
+static void a_catalog_without_a_claim_is_recorded(void **state)
 {
 	_cleanup_json_ json_t *w = running();
 	(void)state;
-	data_set(object_of(w, "StatefulSet/c-fe"), "spec.volumeClaimTemplates",
-	         parse("[{\"metadata\":{\"name\":\"fe-meta\"}}]"));
+	json_object_del(data_get(object_of(w, "StatefulSet/c-fe"), "spec"), "volumeClaimTemplates");
 	_cleanup_json_ json_t *plan = plan_of(w);
 	assert_string_equal(
 		data_text(write_of(plan, "apply", "c-fe-founded"), "object.data.persistent"),
-		"true");
+		"false");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ready_and_the_budget_wait_for_replicas),
-		cmocka_unit_test(a_catalog_on_a_volume_is_recorded),
+		cmocka_unit_test(a_catalog_without_a_claim_is_recorded),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 
 #define NOTE "hibernatedReplicas"
@@ -113,6 +114,8 @@ static int64_t going_to_sleep(struct step *s, enum model_role role)
 			return have;
 		}
 	}
+	if (step_data_stays_awake(s, role))
+		return have;
 	if (role != MODEL_CN && have > 0 && noted(s, role) != have) {
 		step_wait(s, "hibernating: the number of %s pods is noted first",
 		          MODEL_ROLE_NAME[role]);
@@ -317,6 +320,9 @@ json_t *step_switch_conditions(struct step *s)
 	autofree char *root = step_root_sql(s);
 	if (root)
 		add(list, "RootSql", "SqlUserRefused", root);
+	autofree char *ephemeral = step_ephemeral_data(s);
+	if (ephemeral)
+		add(list, "EphemeralData", "NoPersistentVolume", ephemeral);
 	autofree char *held = step_level_held(s);
 	if (held)
 		add(list, "FeatureLevelHeld", "Held", held);

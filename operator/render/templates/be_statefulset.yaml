@@ -28,7 +28,7 @@ spec:
       serviceAccount: ${spec.starRocksBeSpec.serviceAccount} # its alias, which the server sets and would keep
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: ${pod.grace}
-      affinity: ${spec.starRocksBeSpec.affinity}
+      affinity: ${pod.affinity}
       topologySpreadConstraints: ${spec.starRocksBeSpec.topologySpreadConstraints}
       tolerations: ${spec.starRocksBeSpec.tolerations}
       imagePullSecrets: ${spec.starRocksBeSpec.imagePullSecrets}

@@ -28,7 +28,7 @@ spec:
       serviceAccount: ${spec.starRocksFeSpec.serviceAccount} # its alias, which the server sets and would keep
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: ${pod.grace}
-      affinity: ${spec.starRocksFeSpec.affinity}
+      affinity: ${pod.affinity}
       topologySpreadConstraints: ${spec.starRocksFeSpec.topologySpreadConstraints}
       tolerations: ${spec.starRocksFeSpec.tolerations}
       imagePullSecrets: ${spec.starRocksFeSpec.imagePullSecrets}

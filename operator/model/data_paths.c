@@ -1,0 +1,93 @@
+#include "operator/model/data_paths.h"
+
+#include <string.h>
+
+#include "lib/base/buf.h"
+#include "lib/data/json.h"
+
+enum { TEXT_MAX = 16 * 1024 };
+
+char *model_default_data_path(const struct model_part *p, enum model_role role)
+{
+	return xasprintf("%s/%s", p->root, role == MODEL_FE ? "fe/meta" : "be/storage");
+}
+
+/* NULL if only the running pod knows the value. */
+static char *variable(const struct model_part *p, enum model_role role, struct str name)
+{
+	const char *value = NULL;
+	if (str_eqs(name, "STARROCKS_HOME") || str_eqs(name, "DORIS_HOME"))
+		return xasprintf("%s/%s", p->root, MODEL_ROLE_NAME[role]);
+	if (str_eqs(name, "STARROCKS_ROOT"))
+		return xstrdup(p->root);
+	DATA_EACH(entry, p->env)
+		if (str_eqs(name, data_text(entry, "name")))
+			value = data_get_str(entry, "value");
+	return value ? xstrdup(value) : NULL;
+}
+
+static void interpolate(const struct model_part *p, enum model_role role, struct str text,
+                        struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		struct str rest = { text.p + i, text.len - i };
+		const char *end = str_starts(rest, "${") ? memchr(rest.p, '}', rest.len) : NULL;
+		size_t length = end ? (size_t)(end - rest.p) : 0;
+		autofree char *value =
+			end ? variable(p, role, (struct str){ rest.p + 2, length - 2 }) : NULL;
+		(void)(value ? buf_adds(out, value) : buf_addc(out, text.p[i]));
+		i += value ? length : 0;
+	}
+}
+
+json_t *model_data_paths(const struct model_part *p, enum model_role role, struct str conf)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
+	json_t *paths = json_array();
+	interpolate(p, role,
+	            model_conf_exact(conf, role == MODEL_FE ? "meta_dir" : "storage_root_path"),
+	            &text);
+	/* A BE has "path[,attribute…][;path…]". */
+	struct str rest = str_of(buf_cstr(&text)), entry, path;
+	while (str_split(&rest, role == MODEL_FE ? '\n' : ';', &entry)) {
+		path = entry;
+		if (role != MODEL_FE)
+			(void)str_split(&entry, ',', &path);
+		autofree char *one = str_dup(str_trim(path));
+		if (*one)
+			json_array_append_new(paths, data_json_string(one, "(not UTF-8)"));
+	}
+	if (json_array_size(paths) == 0) {
+		autofree char *fallback = model_default_data_path(p, role);
+		json_array_append_new(paths, json_string(fallback));
+	}
+	return paths;
+}
+
+/* "/a/b/" for "/a//./c/../b". */
+static char *normal_form(const char *path)
+{
+	char *out = xmalloc(strlen(path) + 3);
+	size_t n = 0;
+	struct str rest = str_of(path), part;
+	out[n++] = '/';
+	while (str_split(&rest, '/', &part)) {
+		if (str_eqs(part, "..")) {
+			n -= n > 1;
+			while (out[n - 1] != '/')
+				n--;
+		} else if (part.len > 0 && !str_eqs(part, ".")) {
+			memcpy(out + n, part.p, part.len);
+			n += part.len;
+			out[n++] = '/';
+		}
+	}
+	out[n] = '\0';
+	return out;
+}
+
+int model_path_depth(const char *directory, const char *path)
+{
+	autofree char *parent = normal_form(directory), *child = normal_form(path);
+	return *path == '/' && str_starts(str_of(child), parent) ? (int)strlen(parent) : -1;
+}

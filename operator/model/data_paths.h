@@ -1,0 +1,15 @@
+/* The directories in which an FE keeps its catalog and a BE its tables. Thread: pure functions. */
+#ifndef ROOST_OPERATOR_MODEL_DATA_PATHS_H
+#define ROOST_OPERATOR_MODEL_DATA_PATHS_H
+
+#include "operator/model/cluster.h"
+
+/* A new array of the paths in meta_dir or storage_root_path of conf, or of the image's default. Variables are replaced if the
+ * manifest gives their value. */
+json_t *model_data_paths(const struct model_part *p, enum model_role role, struct str conf);
+char *model_default_data_path(const struct model_part *p, enum model_role role); /* malloc'd */
+
+/* The length of directory's normal form if it is path or a parent of it; otherwise, and for a relative path, -1. */
+int model_path_depth(const char *directory, const char *path);
+
+#endif

@@ -1,0 +1,246 @@
+#include "operator/plan/change/data_volumes.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "lib/data/json.h"
+#include "operator/model/data_paths.h"
+
+#define REMEDY                                                                                  \
+	"restore a backup into a new cluster, which has PersistentVolumeClaims, or accept the " \
+	"loss with an entry in storageVolumes that has this mountPath and storageClassName: "   \
+	"emptyDir"
+
+static const struct {
+	const char *spec, *volume, *size;
+} defaults[] = {
+	[MODEL_FE] = { "spec.starRocksFeSpec", "fe-meta", "10Gi" },
+	[MODEL_BE] = { "spec.starRocksBeSpec", "be-data", "20Gi" },
+};
+
+static json_t *paths_of(const struct step *s, enum model_role role)
+{
+	const json_t *conf = json_object_get(s->world, "conf");
+	return model_data_paths(&s->m->part[role], role,
+	                        str_of(data_text(conf, MODEL_ROLE_NAME[role])));
+}
+
+static const json_t *named(const json_t *list, const char *name)
+{
+	DATA_EACH(item, list)
+		if (data_is(item, "name", name))
+			return item;
+	return NULL;
+}
+
+/* The innermost of the mounts that contain the path, or NULL. */
+static const json_t *mount_of(const json_t *mounts, const char *path)
+{
+	const json_t *best = NULL;
+	int best_depth = -1;
+	DATA_EACH(mount, mounts) {
+		int depth = model_path_depth(data_text(mount, "mountPath"), path);
+		if (depth > best_depth) {
+			best = mount;
+			best_depth = depth;
+		}
+	}
+	return best;
+}
+
+static const json_t *volume_of(const json_t *pod_spec, enum model_role role, const char *path)
+{
+	const json_t *container = named(data_get(pod_spec, "containers"), MODEL_ROLE_NAME[role]);
+	const json_t *mount = mount_of(data_get(container, "volumeMounts"), path);
+	return mount ? named(data_get(pod_spec, "volumes"), data_text(mount, "name")) : NULL;
+}
+
+static bool asks_for_empty_dir(const struct step *s, enum model_role role, const char *path)
+{
+	const json_t *entry = mount_of(s->m->part[role].volumes, path);
+	return !render_is_dropped(entry) &&
+	       strcasecmp(data_text(entry, "storageClassName"), "emptyDir") == 0;
+}
+
+static bool is_lasting(const json_t *volume)
+{
+	return data_get(volume, "persistentVolumeClaim") || data_get(volume, "hostPath") ||
+	       data_get(volume, "csi");
+}
+
+/* The first data path that such a pod loses although nobody asked for that (malloc'd), or NULL. only_empty_dirs skips paths
+ * without a volume: the pod may predate the configuration that names them. */
+static char *ephemeral_path(const struct step *s, enum model_role role, const json_t *pod_spec,
+                            bool only_empty_dirs)
+{
+	_cleanup_json_ json_t *paths = paths_of(s, role);
+	DATA_EACH(item, paths) {
+		const char *path = json_string_value(item);
+		const json_t *volume = volume_of(pod_spec, role, path);
+		bool empty_dir = data_get(volume, "emptyDir") != NULL;
+		if (empty_dir ? !asks_for_empty_dir(s, role, path)
+		              : !only_empty_dirs && !is_lasting(volume))
+			return xstrdup(path);
+	}
+	return NULL;
+}
+
+/* The same of the pods that have lost their StatefulSet. */
+static bool has_ephemeral_orphan(const struct step *s, enum model_role role)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		if (step_ordinal(s, role, pod) < 0)
+			continue;
+		autofree char *path = ephemeral_path(s, role, data_get(pod, "spec"), true);
+		if (path)
+			return true;
+	}
+	return false;
+}
+
+/* ---- the default claim ---- */
+/* A volume of a parent directory does not count, because the renderer mounts its emptyDir on top. */
+static bool needs_default(const struct step *s, enum model_role role, const json_t *volumes,
+                          const char *directory)
+{
+	_cleanup_json_ json_t *paths = paths_of(s, role);
+	DATA_EACH(item, paths) {
+		const char *path = json_string_value(item);
+		const char *mount = data_text(mount_of(volumes, path), "mountPath");
+		if (model_path_depth(directory, path) >= 0 &&
+		    model_path_depth(directory, mount) < 0)
+			return true;
+	}
+	return false;
+}
+
+static bool has_default(const json_t *set, enum model_role role)
+{
+	const json_t *claim = step_claim(set, defaults[role].volume);
+	return data_is(claim, "spec.resources.requests.storage", defaults[role].size) &&
+	       !data_get(claim, "spec.storageClassName");
+}
+
+json_t *step_data_volumes(const struct step *s, enum model_role role, const json_t *live)
+{
+	autofree char *directory = model_default_data_path(&s->m->part[role], role);
+	json_t *volumes = json_array();
+	DATA_EACH(volume, s->m->part[role].volumes)
+		if (!render_is_dropped(volume))
+			json_array_append(volumes, volume);
+	bool wanted =
+		live ? has_default(live, role)
+		     : needs_default(s, role, volumes, directory) && !has_ephemeral_orphan(s, role);
+	if (wanted && !named(volumes, defaults[role].volume))
+		json_array_append_new(volumes,
+		                      json_pack("{s:s, s:s, s:s}", "name", defaults[role].volume,
+		                                "mountPath", directory, "storageSize",
+		                                defaults[role].size));
+	return volumes;
+}
+
+/* ---- pods that have no claim ---- */
+/* StarRocks' BEs only cache in shared-data mode. */
+static bool stores_data(const struct step *s, enum model_role role)
+{
+	return role == MODEL_FE ||
+	       (role == MODEL_BE && (s->m->engine || !s->m->part[MODEL_FE].ports.shared_data));
+}
+
+static bool may_have_data(const struct step *s, enum model_role role)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_ordinal(s, role, pod) >= 0 && !data_is(pod, "status.phase", "Pending"))
+			return stores_data(s, role);
+	return false;
+}
+
+static bool has_stale_pod(const struct step *s, enum model_role role, const json_t *live)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_ordinal(s, role, pod) >= 0 && step_is_stale(pod, live))
+			return true;
+	return false;
+}
+
+static bool refuses_new(struct step *s, enum model_role role, json_t *desired)
+{
+	if (has_ephemeral_orphan(s, role)) {
+		data_set(desired, "spec.updateStrategy", json_pack("{s:s}", "type", "OnDelete"));
+		return false;
+	}
+	autofree char *path =
+		ephemeral_path(s, role, data_get(desired, "spec.template.spec"), false);
+	if (path)
+		step_trouble(
+			s, "DataPathWithoutVolume",
+			"%s: no pod is created, because the data path %.160s is on no "
+			"persistent volume; add an entry with this mountPath to storageVolumes, "
+			"or change %s",
+			defaults[role].spec, path,
+			role == MODEL_FE ? "meta_dir" : "storage_root_path");
+	return path != NULL;
+}
+
+bool step_data_holds(struct step *s, enum model_role role, const json_t *live, json_t *desired)
+{
+	if (role == MODEL_CN)
+		return false;
+	if (!live)
+		return refuses_new(s, role, desired);
+	if (!may_have_data(s, role))
+		return false;
+	autofree char *path = ephemeral_path(s, role, data_get(live, "spec.template.spec"), true);
+	if (!path)
+		path = ephemeral_path(s, role, data_get(desired, "spec.template.spec"), false);
+	if (!path || !(step_template_changes(desired, live) || has_stale_pod(s, role, live)))
+		return false;
+	step_trouble(s, "RestartWouldLoseData",
+	             "%s: the pods are not restarted, because the data path %.160s is on no "
+	             "persistent volume; undo the change, " REMEDY,
+	             defaults[role].spec, path);
+	step_scale(s, live, data_get_int(desired, "spec.replicas", 0));
+	return true;
+}
+
+static char *live_ephemeral_path(const struct step *s, enum model_role role)
+{
+	const json_t *live = step_live(s, RENDER_ROLE_SET(role));
+	if (!live || !s->m->part[role].present || !stores_data(s, role))
+		return NULL;
+	return ephemeral_path(s, role, data_get(live, "spec.template.spec"), false);
+}
+
+bool step_data_stays_awake(struct step *s, enum model_role role)
+{
+	autofree char *path = may_have_data(s, role) ? live_ephemeral_path(s, role) : NULL;
+	if (path)
+		step_trouble(s, "RestartWouldLoseData",
+		             "%s: the pods do not hibernate, because the data path %.160s is on no "
+		             "persistent volume; " REMEDY,
+		             defaults[role].spec, path);
+	return path != NULL;
+}
+
+char *step_ephemeral_data(const struct step *s)
+{
+	for (enum model_role role = MODEL_FE; role <= MODEL_BE; role++) {
+		autofree char *path = live_ephemeral_path(s, role);
+		if (path)
+			return xasprintf("%s: the data in %.160s is deleted with its pod; " REMEDY,
+			                 defaults[role].spec, path);
+	}
+	return NULL;
+}
+
+void step_classless_claim(struct step *s)
+{
+	const char *claim = data_get_str(s->world, "classless");
+	if (claim)
+		step_trouble(
+			s, "NoStorageClass",
+			"PersistentVolumeClaim %s cannot be bound, because there is no default "
+			"StorageClass; mark one as the default, or set storageClassName in "
+			"storageVolumes and delete this claim and its StatefulSet",
+			claim);
+}
