@@ -229,6 +229,13 @@ static int stop_at_window(void *arg, json_t *node, struct err *err)
 	return ast_is(node, "WINDOW") ? -1 : json_object_get(node, "select_list") ? AST_SKIP : 0;
 }
 
+static int hide_target(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return ast_is(node, "COLUMN_REF") ? json_object_set_new(node, "of_source", json_true()) : 0;
+}
+
 /* After WHEN. */
 static json_t *merge_clause(struct qp *p, json_t *change)
 {
@@ -249,6 +256,8 @@ static json_t *merge_clause(struct qp *p, json_t *change)
 		assignments(p, change, clause);
 	else
 		insert_clause(p, clause);
+	if (!matched) /* there is no target row */
+		(void)ast_walk(clause, hide_target, NULL, NULL);
 	if (ast_walk(clause, stop_at_window, NULL, NULL) < 0)
 		qp_unsupported(p, "A window function in a WHEN clause", "compute it in the source");
 	return clause;

@@ -71,7 +71,7 @@ static const struct kind modifiers[] = {
 };
 
 static const struct kind expressions[] = {
-	{ "COLUMN_REF", "column_names:S" },
+	{ "COLUMN_REF", "of_source:S column_names:S" },
 	{ "CONSTANT", "literal:L has_exponent:S untyped:S" },
 	{ "SLOT", "identifier:S value_type:S untyped:S" },
 	{ "FUNCTION", "function_name:S filter:E order_bys:M distinct:S is_operator:S arguments:A "

@@ -76,13 +76,17 @@ static bool is_in(const char *db, const char *said)
 }
 
 static size_t look(const struct bind_context *cx, const struct bind_scope *s, const char *db,
-                   const char *table, const char *name, const struct bind_column **ret)
+                   const char *table, const char *name, bool of_source,
+                   const struct bind_column **ret)
 {
 	size_t found = 0;
 	for (size_t i = 0; i < s->columns.n; i++) {
 		const struct bind_column *c = &s->columns.v[i];
 		const struct bind_relation *r = &s->relations.v[c->relation];
 		if (s == cx->scope && c->relation < cx->from_relation)
+			continue;
+		/* The target of a MERGE is the last relation of the outermost query. */
+		if (of_source && !s->parent && c->relation + 1 == s->relations.n)
 			continue;
 		if (table ? strcasecmp(r->alias, table) != 0 : c->hidden)
 			continue;
@@ -136,7 +140,7 @@ static int copy_alias(struct bind_context *cx, size_t item, json_t **ret)
 static bool is_grouped(const struct bind_context *cx, const char *name)
 {
 	const struct bind_column *c = NULL;
-	if (!cx->groups || look(cx, cx->scope, NULL, NULL, name, &c) != 1)
+	if (!cx->groups || look(cx, cx->scope, NULL, NULL, name, false, &c) != 1)
 		return false;
 	DATA_EACH(group, cx->groups)
 		if (json_equal(group, bind_bare(c)))
@@ -161,7 +165,8 @@ static int resolve(struct bind_context *cx, const json_t *column_ref, json_t **r
 		return copy_alias(cx, (size_t)alias, ret);
 	for (const struct bind_scope *s = cx->scope; s; s = s->parent) {
 		const struct bind_column *c = NULL;
-		size_t found = look(cx, s, in ? in : db, table, name, &c);
+		size_t found = look(cx, s, in ? in : db, table, name,
+		                    json_object_get(column_ref, "of_source"), &c);
 		if (found > 1)
 			return err_set(cx->b->err, SQL_ERR(1052),
 			               "Column '%.*s' in %s is ambiguous", NAME_SHOWN_MAX, name,
