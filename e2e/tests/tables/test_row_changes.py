@@ -176,7 +176,7 @@ MOVE = ("MERGE INTO m USING (SELECT 1 AS k UNION ALL SELECT 2 UNION ALL SELECT 9
 
 @pytest.mark.parametrize("table", [*(f"(k INT, v INT) UNIQUE KEY (k) {kind}" for kind in KINDS.values()),
                                    "(k INT, v INT REPLACE) PARTITION BY (k)"], ids=[*KINDS, "aggregate"])
-def test_a_key_that_replaces_another_row_warns(engine, table):
+def test_a_key_that_replaces_another_row_fails(engine, table):
     with engine.connect(database="d", autocommit=True) as c, c.cursor() as cursor:
         cursor.execute("DROP TABLE IF EXISTS m")
         cursor.execute(f"CREATE TABLE m {table}")
@@ -184,6 +184,11 @@ def test_a_key_that_replaces_another_row_warns(engine, table):
                                 ("UPDATE m SET k = NULL WHERE k = 3", 1), ("UPDATE m SET k = '03' WHERE k > 1", 1),
                                 (MOVE.format(2), 0), (MOVE.format(3), 1), (MOVE.format(9), 1)):
             cursor.execute("INSERT OVERWRITE m VALUES (1, 1), (2, 2), (3, 3), (NULL, 4)")
-            cursor.execute(statement)
-            assert [(code, f" {lost} other row" in text) for _, code, text in c.show_warnings()] == [(1062, True)][:lost], statement
-            assert cursor.execute("SELECT * FROM m") == 4 - lost
+            if lost:
+                with pytest.raises(pymysql.IntegrityError, match=f" {lost} other row"):
+                    cursor.execute(statement)
+                cursor.execute("SELECT * FROM m ORDER BY v")
+                assert cursor.fetchall() == ((1, 1), (2, 2), (3, 3), (None, 4))
+            else:
+                cursor.execute(statement)
+                assert cursor.execute("SELECT * FROM m") == 4

@@ -423,6 +423,15 @@ static json_t *count_matched(const struct builder *b, json_t *where)
 	                    !b->c->by_key);
 }
 
+/* Whether one of two rows with equal keys is lost. Sums and their like keep both. */
+static bool replaces_rows(const struct meta_table *t)
+{
+	bool replaces = t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE;
+	for (size_t i = 0; i < t->n_columns; i++)
+		replaces |= str_starts(str_of(t->columns[i].aggregate), "REPLACE");
+	return replaces;
+}
+
 static void build_balance(const struct builder *b)
 {
 	const size_t n = b->t->n_columns;
@@ -461,7 +470,7 @@ static void build(const struct builder *b)
 		c->matches = with_entries(b, count_of(from_clause(b, PLAIN), condition(b)), false);
 	if (c->by_key ? moves : b->joins)
 		c->affected = count_matched(b, NULL);
-	if (keyed && moves)
+	if (moves && replaces_rows(b->t))
 		build_balance(b);
 }
 

@@ -38,7 +38,6 @@ struct change {
 	bool random;      /* the write may match other rows than the count did */
 	const struct sql_query_context *cx;
 	int64_t schema;
-	int64_t displaced; /* rows that others have replaced by taking their keys */
 };
 
 static void change_clear(struct change *c)
@@ -119,7 +118,7 @@ static int count_rows(const struct change *c, const json_t *tree, int64_t *ret, 
 }
 
 /* The written files decide, since the new keys may be converted or random. */
-static int count_displaced(struct change *c, json_t *data_files, uint64_t rows, struct err *err)
+static int check_keys(struct change *c, json_t *data_files, uint64_t rows, struct err *err)
 {
 	int64_t before = 0, inserted = 0, deleted = 0, after = (int64_t)rows;
 	if (count_rows(c, c->plan.total, &before, err) < 0 ||
@@ -135,15 +134,19 @@ static int count_displaced(struct change *c, json_t *data_files, uint64_t rows, 
 		rc = count_rows(c, c->plan.total, &after, err);
 		c->cx->txn->parts.n--;
 	}
-	c->displaced = before + inserted - deleted - after;
-	return rc;
+	const int64_t lost = before + inserted - deleted - after;
+	if (rc < 0 || lost <= 0)
+		return rc;
+	return err_set(err, SQL_ERR(1062),
+	               "Duplicate key in table '%s': the new keys would replace %lld other row%s",
+	               sql_temporary_shown(c->st->name), (long long)lost, lost > 1 ? "s" : "");
 }
 
 static int written(void *arg, json_t *data_files, uint64_t rows, struct err *err)
 {
 	struct change *c = arg;
 	sql_ids_declare(&c->ids, c->states_ids, data_files);
-	return c->plan.total ? count_displaced(c, data_files, rows, err) : 0;
+	return c->plan.total ? check_keys(c, data_files, rows, err) : 0;
 }
 
 /* Counts the rows that change, and finds the files that need no rewrite. */
@@ -178,7 +181,6 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	c->ids = (struct sql_ids){ 0 };
 	c->cx = cx;
 	c->schema = txn->schema;
-	c->displaced = 0;
 	int rc = build(c, cx, err);
 	if (rc == 0 && c->policies)
 		rc = sql_change_check_masks(&c->plan, cx, NULL, c->st->change, err);
@@ -298,12 +300,6 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 	insert.copies = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)
 		rc = sql_query_insert(&cx, &insert, &rows, err);
-	if (rc == 0 && c.displaced > 0)
-		sql_warn(s, 1062,
-		         "Duplicate key in table '%s': the new keys have %s %lld other row%s",
-		         sql_temporary_shown(st->name),
-		         c.plan.by_key ? "replaced" : "been merged with", (long long)c.displaced,
-		         c.displaced > 1 ? "s" : "");
 	return rc < 0 ? rc
 	              : sink->ok(sink, c.affected < 0 ? rows : (uint64_t)c.affected, NULL, err);
 }
