@@ -193,3 +193,25 @@ def test_hidden_values_stay_hidden(engine, sql):
     sql("ALTER TABLE t ADD ROW ACCESS POLICY numbers ON (v)")
     clerk(f"INSERT INTO ledger SELECT {AMOUNT} FROM t WHERE {AMOUNT} > 0")
     assert sql("SELECT * FROM ledger") == [(Decimal("12.50"),)]
+
+
+def test_integer_columns_round(sql):
+    sql("CREATE TABLE t (id INT, n BIGINT, a ARRAY<INT>) PRIMARY KEY (id)")
+    sql("INSERT INTO t VALUES (1, 12.99, [0.5, 1.4]), (2, -2.5, NULL), (3, 0.99, NULL)")
+    sql("INSERT INTO t (id, n) SELECT 4, 19.99e0 * 100")
+    sql("INSERT INTO t (id, n) SELECT 5, CAST(7.5 AS DECIMAL(50, 2))")
+    sql("UPDATE t SET n = n * 1.6 WHERE id = 3")
+    assert sql("SELECT n, a FROM t ORDER BY id") == [(13, "[1,1]"), (-3, None), (2, None), (1999, None), (8, None)]
+    assert "Out of range" in error(sql, "INSERT INTO t (id) VALUES (2147483647.5)")
+
+
+def test_float_column_refuses_a_literal_whose_cents_it_would_lose(sql):
+    sql("CREATE TABLE t (id INT, f FLOAT, at DATETIME DEFAULT CURRENT_TIMESTAMP)")
+    sql("INSERT INTO t (id, f) VALUES (1, 3.14159265358979), (2, 1234567.5), (3, 1e20), (4, CAST(1234567.89 AS FLOAT))")
+    many = ", ".join(f"({i}, {i}.25e0)" for i in range(3000))
+    for statement in ("INSERT INTO t (f) VALUES (1234567.89e0)", "INSERT INTO t VALUES (1, '-1234567.89', NULL)",
+                      f"INSERT INTO t (id, f) VALUES {many}, (0, -1234567.89e0)",
+                      "INSERT INTO t (f) SELECT 1 UNION ALL SELECT 1234567.89", "UPDATE t SET f = 1234567.89 WHERE id = 1",
+                      "MERGE INTO t USING staging s ON s.id = t.id WHEN MATCHED THEN UPDATE SET f = 1234567.89"):
+        assert "1234567.9; change the column to DOUBLE or DECIMAL" in error(sql, statement)
+    assert sql("SELECT count(*) FROM t") == [(4,)]

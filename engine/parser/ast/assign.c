@@ -4,9 +4,43 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/convert_sketch.h"
+#include "engine/common/types/decimal256.h"
 #include "lib/data/json.h"
 
 #define LEAF "__leaf"
+
+static bool has_fraction(struct types_type t)
+{
+	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE || (types_is_decimal(t) && t.scale);
+}
+
+/* A cast would truncate the fraction that goes into an integer. e is stolen; *have becomes the type of the result.
+ * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
+static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want)
+{
+	if (have->kind == TYPES_DECIMAL256 && have->scale && types_is_integer(want)) {
+		const struct types_type whole = types_decimal256(TYPES_DECIMAL256_MAX, 0);
+		plan_convert_exactly(e, *have, whole);
+		*have = whole;
+		return e;
+	}
+	if (has_fraction(*have) && types_is_integer(want))
+		return ast_new_call1("round", e);
+	if (!have->nested || !want.nested)
+		return e;
+	_cleanup_types_parts_ struct types_parts from = types_split(have->nested, NULL),
+						 to = types_split(want.nested, NULL);
+	if (from.shape != TYPES_ARRAY || to.shape != TYPES_ARRAY)
+		return e;
+	struct types_type item = types_parse(from.of.v[0].type);
+	if (item.kind == TYPES_DECIMAL256)
+		return e;
+	_cleanup_json_ json_t *body =
+		rounded_for(ast_new_parameter(LEAF), &item, types_parse(to.of.v[0].type));
+	return ast_is(body, "COLUMN_REF")
+	               ? e
+	               : ast_new_call2("list_transform", e, ast_new_lambda(LEAF, TAKE_PTR(body)));
+}
 
 json_t *plan_assign(json_t *value, struct types_type have, const char *type, const char *declared)
 {
@@ -14,7 +48,7 @@ json_t *plan_assign(json_t *value, struct types_type have, const char *type, con
 	struct types_type want = types_parse(marked);
 	if (types_sketch_stored(type, declared))
 		want = types_of(types_sketch_stored(type, declared));
-	json_t *cast = ast_new_cast(value, type);
+	json_t *cast = ast_new_cast(rounded_for(value, &have, want), type);
 	plan_convert_cast(cast, have, want);
 	return want.kind == TYPES_JSON ? ast_new_call1("roost_json", cast) : cast;
 }

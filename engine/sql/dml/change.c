@@ -5,12 +5,13 @@
 #include "engine/parser/query/parse.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/sql/dml/defaults.h"
+#include "engine/sql/query/float_literals.h"
 #include "lib/data/json.h"
 
 #define ROW RPC_ROW_ID /* beside the target's columns: NULL where an outer join found no row */
 #define ACTION "__roost_action"
 #define NUMBERED "__roost_rows" /* the WITH entry in which ROW is a number */
-#define MATCHED "__roost_matched"
+#define MATCHED SQL_CHANGE_MATCHED
 
 enum target_form { PLAIN, MARKED, FROM_NUMBERED };
 

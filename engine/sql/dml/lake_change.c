@@ -15,6 +15,7 @@
 #include "engine/sql/query/policy/fit.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/binding.h"
+#include "engine/sql/query/float_literals.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -188,6 +189,8 @@ static int execute(struct attempt *a, const char *run_id)
 	_cleanup_json_ json_t *answer = NULL;
 	sql_marks_output(a->output, a->subset.marking);
 	int rc = sql_insert_parse(&q, &in);
+	if (rc == 0 && !a->plan.lenient)
+		rc = sql_check_float_literals(q.ast, a->columns, a->err);
 	if (rc < 0)
 		return rc;
 	sql_query_watch(&q, in.query, NULL);

@@ -22,6 +22,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/untyped.h"
+#include "engine/sql/query/float_literals.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -207,6 +208,14 @@ static void name_targets(json_t *node, const struct insert *in)
 	json_object_set_new(node, BIND_TARGETS, names);
 }
 
+static int prepare_tree(const struct sql_query *q, const struct insert *in)
+{
+	mark_values(q->ast, in);
+	name_targets(q->ast, in);
+	return q->cx->modes & SQL_MODE_STRICT ? sql_check_float_literals(q->ast, in->wanted, q->err)
+	                                      : 0;
+}
+
 /* Compaction must produce the files that its policy expects. */
 bool sql_query_has_one_writer(const struct sql_query *q)
 {
@@ -257,8 +266,8 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	struct sql_insert written = *insert;
 	written.db = target ? data_text(target, "db") : insert->db;
 	written.table = target ? data_text(target, "name") : insert->table;
-	mark_values(q->ast, &in);
-	name_targets(q->ast, &in);
+	if (prepare_tree(q, &in) < 0)
+		return q->err->code;
 	q->shape = shape_insert;
 	q->shape_arg = &in;
 	q->external_insert = &written;
@@ -325,8 +334,8 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 		json_object_set_new(txn->output, "compaction", json_string(insert->compaction));
 	if (insert->subset && insert->subset->splits)
 		(void)json_object_del(txn->output, "split_rows");
-	mark_values(q->ast, &in);
-	name_targets(q->ast, &in);
+	if (prepare_tree(q, &in) < 0)
+		return q->err->code;
 	if (insert->partial)
 		json_object_set_new(data_get(q->ast, "from_table.right"), BIND_TRUSTED,
 		                    json_true());
