@@ -60,7 +60,10 @@ def test_error_if_overflow(engine, keys):
     table = f"narrow_{keys}"
     engine.sql(f"CREATE TABLE d.{table} (k INT, a DECIMAL(4, 1), b INT, g DECIMAL(3, 1) AS a * 2) {keys} KEY (k) "
                "DISTRIBUTED BY HASH (k) BUCKETS 1")
-    engine.sql(f"INSERT INTO d.{table} VALUES (1, 500, 0), (2, 1, 0), (3, 1, 0)")
+    rows, lenient = f"INSERT INTO d.{table} VALUES (1, 500, 0), (2, 1, 0), (3, 1, 0)", "SET enable_insert_strict = false"
+    with pytest.raises(pymysql.MySQLError, match="from column a for column g"):
+        engine.sql(rows)
+    engine.sql(rows, init_command=lenient)
     loads = [("4\t500\t0", {}), ("4\t50000\t0", {}), ("4\t500", {"columns": "k, x, b = CAST(x AS DECIMAL(2, 1))"})]
     if keys == "PRIMARY":
         loads.append(("2\t500", {"columns": "k, a", "partial_update": "true"}))
@@ -69,7 +72,7 @@ def test_error_if_overflow(engine, keys):
         for statement in ("INSERT INTO {} VALUES (4, 500, 0)", "UPDATE {} SET a = 500 WHERE k = 2",
                           "ALTER TABLE {} ADD COLUMN h DECIMAL(2, 1) AS a + 1"):
             with pytest.raises(pymysql.MySQLError, match="overflow|out of range"):
-                engine.sql(statement.format(table), database="d")
+                engine.sql(statement.format(table), database="d", init_command=lenient)
         for body, headers in loads:
             message = engine.stream_load("d", table, body, **headers)["Message"]
             assert "overflow" in message or "out of range" in message, (body, message)
