@@ -115,6 +115,9 @@ class Statements:
             rows = [row._replace(**new(row, db, old)) for row in old]
             if not (has_x(schema) and has_x(table.schema)):
                 rows = [row._replace(x=before.x) for row, before in zip(rows, old)]
+            replaces = d.kind == "UNIQUE" or (d.kind == "AGGREGATE" and d.b_function.startswith("REPLACE"))
+            if replaces and {row[:2] for row in rows} & {row[:2] for row in table.rows if row not in old}:
+                return [(None, FAILS)]
             return [changed(table, old, rows, len(old))]
         return self.write(d, f"update {feature}".strip(), f"UPDATE {d.name} SET {assignments} WHERE {where}", meaning)
 
