@@ -1,4 +1,4 @@
-{# Adapts dbt-starrocks to Roost, and to packages written for other warehouses. Copy this file into your project's macros/. #}
+{# Adapts dbt-starrocks to Roost, and to packages written for other warehouses. Install this directory as a package, or copy this file into macros/. #}
 
 {# A profile cannot set variables, and hooks miss tests and introspective queries. #}
 {% macro statement(name=none, fetch_result=false, auto_begin=true, language='sql') -%}
@@ -11,29 +11,277 @@
   {%- endif -%}
 {%- endmacro %}
 
-{# == Materializations: the adapter's ignore `grants`, except for views. == #}
+{# == Catalogs. The adapter cannot give a node a database, so a schema outside the profile's catalog is written CATALOG.SCHEMA. == #}
+{% macro roost_place(relation) %}
+  {% set parts = relation.schema.split('.') %}
+  {{ return(parts if parts | length == 2 else [relation.database or target.catalog, relation.schema]) }}
+{% endmacro %}
+
+{% macro roost_is_iceberg(relation) %}{{ return(roost_place(relation)[0] != 'default_catalog') }}{% endmacro %}
+
+{# An external catalog cannot store views. #}
+{% macro roost_catalog(settings) %}
+  {% set is_view = settings.get('materialized') in ['view', 'materialized_view'] %}
+  {{ return('default_catalog' if is_view else settings.get('catalog') or target.catalog) }}
+{% endmacro %}
+
+{# A project's own generate_schema_name passes its result through this macro. #}
+{% macro roost_schema(name, node) %}
+  {% if target.type != 'starrocks' or '.' in name or not node or node.resource_type not in ['model', 'seed', 'snapshot'] %}
+    {{ return(name) }}
+  {% endif %}
+  {% set catalog = roost_catalog(node.config) %}
+  {# The adapter reads the `database` of an Iceberg model as its schema. #}
+  {% set schema = (catalog != 'default_catalog' and node.resource_type == 'model' and node.config.get('database')) or name | trim %}
+  {{ return(schema if catalog == target.catalog else catalog ~ '.' ~ schema) }}
+{% endmacro %}
+
+{% macro starrocks__generate_schema_name(custom_schema_name, node) %}
+  {{ return(roost_schema(dbt.default__generate_schema_name(custom_schema_name, node), node)) }}
+{% endmacro %}
+
+{% macro roost_check_place() %}
+  {% set catalog, schema = roost_place(this) %}
+  {% set wanted = roost_catalog(config) %}
+  {% set database = wanted != 'default_catalog' and model.resource_type == 'model' and config.get('database') %}
+  {% if '.' not in this.schema and (catalog != wanted or (database and database != schema)) %}
+    {% do exceptions.raise_compiler_error(this ~ " belongs in " ~ wanted ~ "." ~ (database or schema) ~ ", where ref() would not find it; "
+      ~ "return roost_schema(NAME, node) from generate_schema_name, and give a snapshot a schema instead of a target_schema") %}
+  {% endif %}
+{% endmacro %}
+
+{# Returns 'rename' or 'copy': how a new Iceberg table gets the model's name. #}
+{% macro roost_check_replaceable(relation) %}
+  {% set definition = run_query('SHOW CREATE CATALOG ' ~ adapter.quote(roost_place(relation)[0]))[0][1] | lower %}
+  {% if modules.re.search('\\.type" = "(hadoop|folder)"', definition) %}
+    {% do exceptions.raise_compiler_error("Cannot update " ~ relation ~ ": a folder catalog cannot drop dbt's temporary table; "
+      ~ "use a Glue, REST or Hive catalog") %}
+  {% endif %}
+  {{ return('copy' if '"aws.lakeformation.enabled" = "true"' in definition else 'rename') }}
+{% endmacro %}
+
+{% macro starrocks__list_relations_without_caching(relation) %}
+  {% if '.' not in relation.schema %}{{ return(dbt.starrocks__list_relations_without_caching(relation)) }}{% endif %}
+  {% set catalog, schema = roost_place(relation) %}
+  {% set sql %}
+    SELECT NULL AS `database`, t.table_name AS name, {{ roost_string(relation.schema) }} AS `schema`,
+      CASE WHEN t.table_type != 'VIEW' THEN 'table' WHEN m.table_name IS NULL THEN 'view' ELSE 'materialized_view' END AS table_type
+    FROM {{ adapter.quote(catalog) }}.information_schema.tables t LEFT JOIN default_catalog.information_schema.materialized_views m
+      ON m.table_schema = t.table_schema AND m.table_name = t.table_name AND {{ not roost_is_iceberg(relation) }}
+    WHERE t.table_schema = {{ roost_string(schema) }}
+  {% endset %}
+  {{ return(run_query(sql)) }}
+{% endmacro %}
+
+{% macro roost_information(relation, columns, table, order=none) %}
+  {% set catalog, schema = roost_place(relation) %}
+  {{ return(run_query('SELECT ' ~ columns ~ ' FROM ' ~ adapter.quote(catalog) ~ '.information_schema.' ~ table ~ ' WHERE table_schema = '
+    ~ roost_string(schema) ~ ' AND table_name = ' ~ roost_string(relation.identifier) ~ (' ORDER BY ' ~ order if order else ''))) }}
+{% endmacro %}
+
+{% macro starrocks__get_columns_in_relation(relation) %}
+  {% set columns = roost_information(relation, 'column_name, data_type, character_maximum_length, numeric_precision, numeric_scale',
+                                     'columns', 'ordinal_position') %}
+  {{ return(starrocks__sql_convert_columns_in_relation(relation, columns, run_query('DESC ' ~ relation)) if columns else []) }}
+{% endmacro %}
+
+{% macro starrocks__stored_view_definition(relation) %}
+  {{ return(roost_information(relation, 'view_definition', 'views') | map('first') | first | default(none)) }}
+{% endmacro %}
+
+{# For `dbt docs generate`. The adapter asks for one schema at a time. #}
+{% macro starrocks__get_catalog(information_schema, schemas) %}
+  {% set name = schemas | first %}
+  {% if '.' not in name %}{{ return(dbt.starrocks__get_catalog(information_schema, schemas)) }}{% endif %}
+  {% set catalog, schema = name.split('.') %}
+  {% set sql %}
+    SELECT NULL AS table_database, {{ roost_string(name) }} AS table_schema, t.table_name AS table_name,
+      if(t.table_type = 'VIEW', 'view', 'table') AS table_type, NULL AS table_comment, NULL AS table_owner,
+      c.column_name AS column_name, c.ordinal_position AS column_index, c.data_type AS column_type, NULL AS column_comment
+    FROM {{ adapter.quote(catalog) }}.information_schema.tables t JOIN {{ adapter.quote(catalog) }}.information_schema.columns c
+      ON c.table_schema = t.table_schema AND c.table_name = t.table_name
+    WHERE t.table_schema = {{ roost_string(schema) }} AND c.table_schema = {{ roost_string(schema) }} ORDER BY column_index
+  {% endset %}
+  {{ return(run_query(sql)) }}
+{% endmacro %}
+
+{% macro starrocks__create_table_as(temporary, relation, sql, is_external=false) -%}
+  {{ dbt.starrocks__create_table_as(temporary, relation, sql, roost_is_iceberg(relation)) }}
+{%- endmacro %}
+
+{# == Materializations. The adapter's drop a model before they build it, and ignore `grants` and hooks outside the transaction. == #}
+{% macro roost_begin() %}
+  {% do roost_check_place() %}
+  {% do run_hooks(pre_hooks, inside_transaction=false) %}
+  {% do run_hooks(pre_hooks) %}
+{% endmacro %}
+
+{% macro roost_end() %}
+  {% set relation = this.incorporate(type='table') %}
+  {% do run_hooks(post_hooks) %}
+  {% do apply_grants(relation, config.get('grants'), true) %}
+  {% do persist_docs(relation, model) %}
+  {% do run_hooks(post_hooks, inside_transaction=false) %}
+  {{ return({'relations': [relation]}) }}
+{% endmacro %}
+
+{# Returns the model's name with this suffix, and drops what a failed run has left there. #}
+{% macro roost_vacant(suffix, type='table') %}
+  {% set relation = this.incorporate(path={'identifier': this.identifier ~ suffix}, type=type) %}
+  {% do adapter.drop_relation(load_cached_relation(relation) or relation) %}
+  {{ return(relation) }}
+{% endmacro %}
+
+{# Builds the model's table. The existing relation stays until the new one is complete. #}
+{% macro roost_build(existing, keep_backup=false) %}
+  {% set relation = this.incorporate(type='table') %}
+  {% set method = existing and (roost_check_replaceable(relation) if roost_is_iceberg(relation) else 'swap') %}
+  {% set keeps = keep_backup and method == 'swap' %}
+  {% set built = roost_vacant('__dbt_backup' if keeps else '__dbt_tmp') if existing else relation %}
+  {% call statement('main') %}{{ starrocks__create_table_as(false, built, compiled_code) }}{% endcall %}
+  {% if method == 'copy' %}
+    {% do adapter.drop_relation(existing) %}
+    {% do run_query(starrocks__create_table_as(false, relation, 'SELECT * FROM ' ~ built)) %}
+    {% do adapter.drop_relation(built) %}
+  {% elif existing and not existing.is_table %}
+    {% do adapter.drop_relation(existing) %}
+    {% do roost_rename(built, relation) %}
+  {% elif method == 'rename' %}
+    {% set backup = roost_vacant('__dbt_backup') %}
+    {% do roost_rename(relation, backup) %}
+    {% do roost_rename(built, relation) %}
+    {% do adapter.drop_relation(backup) %}
+  {% elif method == 'swap' %}
+    {% do starrocks__exchange_relation(relation, built) %}
+    {% if not keeps %}{% do adapter.drop_relation(built) %}{% endif %}
+  {% endif %}
+{% endmacro %}
+
+{% macro roost_rename(relation, to) %}
+  {% do run_query('ALTER TABLE ' ~ relation ~ ' RENAME ' ~ adapter.quote(to.identifier)) %}
+{% endmacro %}
+
 {% materialization table, adapter='starrocks' %}
-  {% set result = dbt.materialization_table_starrocks() %}
-  {% do persist_docs(result.relations[0], model) %}
-  {{ return(roost_granted(result)) }}
+  {% set existing = load_cached_relation(this) %}
+  {% set action = config.get('on_table_exists', 'replace') %}
+  {% if action not in ['replace', 'append', 'ignore'] %}
+    {% do exceptions.raise_compiler_error("on_table_exists must be 'replace', 'append' or 'ignore'") %}
+  {% endif %}
+  {% do roost_begin() %}
+  {% if not existing or action == 'replace' or should_full_refresh() %}
+    {% do roost_build(existing) %}
+  {% elif action == 'append' %}
+    {% call statement('main') %}INSERT INTO {{ this }} {{ compiled_code }}{% endcall %}
+  {% else %}
+    {% do store_raw_result('main', message='skip', code='skip', rows_affected=0) %}
+  {% endif %}
+  {{ return(roost_end()) }}
 {% endmaterialization %}
 
 {% materialization incremental, adapter='starrocks' %}
-  {{ return(roost_granted(dbt.materialization_incremental_starrocks())) }}
+  {% set existing = load_cached_relation(this) %}
+  {% set strategy = roost_strategy() %}
+  {% set on_schema_change = incremental_validate_on_schema_change(config.get('on_schema_change'), default='ignore') %}
+  {% do roost_begin() %}
+  {% if not existing or not existing.is_table or should_full_refresh() %}
+    {% do roost_build(existing, keep_backup=existing and existing.is_table) %}
+  {% else %}
+    {% if roost_is_iceberg(this) %}{% do roost_check_replaceable(this) %}{% endif %}
+    {% set batch = roost_vacant('__dbt_tmp') %}
+    {% call statement('batch') %}{{ starrocks__create_table_as(true, batch, compiled_code) }}{% endcall %}
+    {% do adapter.expand_target_column_types(from_relation=batch, to_relation=existing) %}
+    {% set columns = process_schema_changes(on_schema_change, batch, existing) or adapter.get_columns_in_relation(existing) %}
+    {% set sql = adapter.get_incremental_strategy_macro(context, strategy)({
+         'target_relation': existing, 'temp_relation': batch, 'dest_columns': columns,
+         'incremental_predicates': config.get('predicates') or config.get('incremental_predicates')}) %}
+    {% call statement('main') %}{{ sql }}{% endcall %}
+    {% do adapter.drop_relation(batch) %}
+  {% endif %}
+  {{ return(roost_end()) }}
 {% endmaterialization %}
 
-{% materialization snapshot, adapter='starrocks' %}
-  {{ return(roost_granted(dbt.materialization_snapshot_starrocks())) }}
+{% materialization view, adapter='starrocks' %}
+  {% set existing = load_cached_relation(this) %}
+  {% do roost_check_place() %}
+  {% do run_hooks(pre_hooks, inside_transaction=false) %}
+  {% set result = dbt.materialization_view_starrocks() if not existing or (existing.is_view and not should_full_refresh())
+                  else roost_replace_by_view(existing) %}
+  {% do run_hooks(post_hooks, inside_transaction=false) %}
+  {{ return(result) }}
 {% endmaterialization %}
+
+{# The adapter would remove the existing relation before it knows that the view's query is valid. #}
+{% macro roost_replace_by_view(existing) %}
+  {% set relation, trial = this.incorporate(type='view'), roost_vacant('__dbt_tmp', 'view') %}
+  {% do run_hooks(pre_hooks) %}
+  {% do run_query(starrocks__create_view_as(trial, compiled_code)) %}
+  {% do adapter.drop_relation(trial) %}
+  {% if not (existing.is_view and config.get('on_view_exists') == 'replace') %}{% do adapter.drop_relation(existing) %}{% endif %}
+  {% call statement('main') %}{{ starrocks__create_view_as(relation, compiled_code) }}{% endcall %}
+  {% do apply_grants(relation, config.get('grants'), true) %}
+  {% do persist_docs(relation, model) %}
+  {% do run_hooks(post_hooks) %}
+  {{ return({'relations': [relation]}) }}
+{% endmacro %}
+
+{% macro starrocks__get_replace_materialized_view_as_sql(relation, sql, existing_relation, backup_relation, intermediate_relation) %}
+  {% do get_columns_in_query(sql) %} {# An invalid query fails before the adapter drops the view. #}
+  {{ dbt.starrocks__get_replace_materialized_view_as_sql(relation, sql, existing_relation, backup_relation, intermediate_relation) }}
+{% endmacro %}
+
+{# TRUNCATE would leave the table empty if the new rows fail. dbt commits after it has inserted them. #}
+{% macro starrocks__reset_csv_table(model, full_refresh, old_relation, agate_table) %}
+  {% if full_refresh or roost_is_iceberg(old_relation) %}
+    {{ return(dbt.default__reset_csv_table(model, full_refresh, old_relation, agate_table)) }}
+  {% endif %}
+  {% set sql = 'DELETE FROM ' ~ old_relation ~ ' WHERE TRUE' %}
+  {% do run_query('BEGIN') %}
+  {% call statement('delete') %}{{ sql }}{% endcall %}
+  {{ return(sql) }}
+{% endmacro %}
+
+{# == Snapshots. The adapter's materialization predates most of their settings, and takes two commits. == #}
+{% materialization snapshot, adapter='starrocks' %}
+  {% do roost_check_place() %}
+  {% if load_cached_relation(this) %}
+    {% if roost_is_iceberg(this) %}{% do roost_check_replaceable(this) %}{% endif %}
+    {% do roost_vacant('__dbt_tmp') %}
+  {% elif '.' in this.schema and adapter.get_relation(none, roost_place(this)[1], this.identifier) %}
+    {% do exceptions.raise_compiler_error("The history of " ~ this ~ " is in the catalog " ~ target.catalog
+      ~ "; copy it with CREATE TABLE AS, or remove the snapshot's setting `catalog`") %}
+  {% endif %}
+  {% do model.setdefault('database', none) %} {# dbt reads it, and the adapter leaves it undefined. #}
+  {{ return(dbt.materialization_snapshot_default()) }}
+{% endmaterialization %}
+
+{# A deleted row can return with its earlier dbt_scd_id, so new versions must not match. #}
+{% macro starrocks__snapshot_merge_sql(target, source, insert_cols) %}
+  {% set names = config.get('snapshot_table_column_names') or get_snapshot_table_column_names() %}
+  {% set current = config.get('dbt_valid_to_current') %}
+  MERGE INTO {{ target }} AS stored USING {{ source }} AS staged
+  ON staged.{{ names.dbt_scd_id }} = stored.{{ names.dbt_scd_id }} AND staged.dbt_change_type != 'insert'
+  WHEN MATCHED AND (stored.{{ names.dbt_valid_to }} IS NULL {% if current %} OR stored.{{ names.dbt_valid_to }} = {{ current }} {% endif %})
+    THEN UPDATE SET {{ names.dbt_valid_to }} = staged.{{ names.dbt_valid_to }}
+  WHEN NOT MATCHED AND staged.dbt_change_type = 'insert'
+    THEN INSERT ({{ insert_cols | join(', ') }}) VALUES (staged.{{ insert_cols | join(', staged.') }})
+{% endmacro %}
+
+{# Returns whether a checked column is new, and the other checked columns. The adapter's version lacks the third parameter. #}
+{% macro snapshot_check_all_get_existing_columns(node, target_exists, check_cols) %}
+  {% if check_cols != 'all' and (check_cols is string or not check_cols) %}
+    {% do exceptions.raise_compiler_error("check_cols must be 'all' or a list of columns") %}
+  {% endif %}
+  {% if not target_exists %}{{ return((false, [])) }}{% endif %}
+  {% set checked = get_columns_in_query(
+       'SELECT ' ~ ('*' if check_cols == 'all' else check_cols | join(', ')) ~ ' FROM (\n' ~ node.compiled_code ~ '\n) AS checked') %}
+  {% set stored, known = adapter.get_columns_in_relation(this) | map(attribute='name') | map('lower') | list, [] %}
+  {% for name in checked if name | lower in stored %}{% do known.append(adapter.quote(name)) %}{% endfor %}
+  {{ return((known | length < checked | length, known)) }}
+{% endmacro %}
 
 {% macro starrocks__post_snapshot(staging) %}{% do adapter.drop_relation(staging) %}{% endmacro %}
 
 {# == Grants: a grantee is a user, or role:NAME. == #}
-{% macro roost_granted(result) %}
-  {% do apply_grants(result.relations[0], config.get('grants'), true) %}
-  {{ return(result) }}
-{% endmacro %}
-
 {% macro starrocks__apply_grants(relation, grant_config, should_revoke) %}
   {% if grant_config %}
     {% set current, wanted = {}, {} %}
@@ -61,20 +309,40 @@
   {% endfor %}
 {% endmacro %}
 
-{# == Incremental strategies. The adapter's default appends, or with a unique_key upserts into a Primary Key table. == #}
-{% macro starrocks__validate_get_incremental_strategy(config) %}
-  {% set strategy = config.get('incremental_strategy') %}
-  {% set is_iceberg = (config.get('catalog') or target.catalog or 'default_catalog') != 'default_catalog' %}
-  {% if is_iceberg and strategy == 'merge' %}{{ return('merge_rows') }}{% endif %}
+{# == Incremental strategies == #}
+{% macro roost_unique_key() %}
+  {% set key = config.get('unique_key') or [] %}
+  {{ return([key] if key is string else key) }}
+{% endmacro %}
+
+{# Returns the name of the macro get_incremental_NAME_sql. #}
+{% macro roost_strategy() %}
+  {% set strategy = config.get('incremental_strategy') or 'default' %}
+  {% set is_iceberg = roost_is_iceberg(this) %}
+  {% if is_iceberg and strategy in ['default', 'merge'] %}{{ return('merge_rows') }}{% endif %}
   {% if is_iceberg and strategy == 'delete+insert' and is_incremental() %}
     {% do exceptions.raise_compiler_error('On an Iceberg table, delete+insert would be two commits; use the merge strategy') %}
   {% endif %}
-  {% for option in ['merge_update_columns', 'merge_exclude_columns', 'incremental_predicates', 'predicates']
-     if strategy == 'merge' and config.get(option) %}
+  {% for option in ['merge_update_columns', 'merge_exclude_columns'] + (['incremental_predicates', 'predicates'] if strategy == 'merge' else [])
+     if (strategy == 'merge' or (strategy == 'default' and roost_unique_key())) and config.get(option) %}
     {% do exceptions.raise_compiler_error('The merge strategy replaces whole rows by their key, and does not support ' ~ option) %}
   {% endfor %}
-  {% set added = {'delete+insert': 'replace_keys', 'append': 'default', 'merge': 'replace_keys'} %}
+  {% if strategy == 'microbatch' and not (config.get('partition_by') and (is_iceberg or config.get('microbatch_use_dynamic_overwrite'))) %}
+    {% do exceptions.raise_compiler_error("Each microbatch would replace the whole table; "
+      ~ "partition it by the batch_size, and set microbatch_use_dynamic_overwrite") %}
+  {% endif %}
+  {% set added = {'default': 'upsert', 'delete+insert': 'replace_keys', 'append': 'default', 'merge': 'replace_keys'} %}
   {{ return(added.get(strategy) or dbt.starrocks__validate_get_incremental_strategy(config)) }}
+{% endmacro %}
+
+{# An INSERT replaces rows only by the table's own key, and the model may have got its unique_key after the table was built. #}
+{% macro get_incremental_upsert_sql(args) %}
+  {% set key = roost_unique_key() | map('lower') | map('trim', '`" ') | sort %}
+  {% set columns = roost_information(args.target_relation, 'column_name, column_key', 'columns') if key else [] %}
+  {% if key == columns | selectattr(1, 'in', ['PRI', 'UNI']) | map('first') | map('lower') | sort %}
+    {{ return(get_insert_into_sql(args.target_relation, args.temp_relation, args.dest_columns)) }}
+  {% endif %}
+  {{ return(get_incremental_replace_keys_sql(args)) }}
 {% endmacro %}
 
 {# With these strategies the unique_key may repeat, be NULL or follow other columns, unlike a primary key. #}
@@ -101,13 +369,13 @@
 {% endmacro %}
 
 {% macro get_incremental_replace_keys_sql(args) %}
-  {% set key = config.get('unique_key') %}
+  {% set key = roost_unique_key() %}
   {% do run_query('BEGIN') %}
   {% if key %}
     {% call statement('delete') %}
       DELETE FROM {{ args.target_relation }} AS DBT_INTERNAL_DEST
       WHERE EXISTS (SELECT 1 FROM {{ args.temp_relation }} AS DBT_INTERNAL_SOURCE WHERE
-        {% for column in ([key] if key is string else key) %}
+        {% for column in key %}
           {{ 'AND' if not loop.first }} DBT_INTERNAL_SOURCE.{{ column }} = DBT_INTERNAL_DEST.{{ column }}
         {% endfor %})
       {% for predicate in args.incremental_predicates or [] %} AND ({{ predicate }}) {% endfor %}
@@ -119,12 +387,12 @@
 
 {# On Iceberg, DELETE and INSERT would be two commits. dbt's own MERGE leaves the inserted columns unqualified, which is ambiguous. #}
 {% macro get_incremental_merge_rows_sql(args) %}
-  {% set key = config.get('unique_key') %}
+  {% set key = roost_unique_key() %}
   {% if not key %}{{ return(get_insert_into_sql(args.target_relation, args.temp_relation, args.dest_columns)) }}{% endif %}
   {% set columns = args.dest_columns | map(attribute='quoted') | list %}
   {% set updated = get_merge_update_columns(config.get('merge_update_columns'), config.get('merge_exclude_columns'), args.dest_columns) %}
   MERGE INTO {{ args.target_relation }} AS DBT_INTERNAL_DEST USING {{ args.temp_relation }} AS DBT_INTERNAL_SOURCE ON
-  {% for column in ([key] if key is string else key) %}
+  {% for column in key %}
     {{ 'AND' if not loop.first }} DBT_INTERNAL_SOURCE.{{ column }} = DBT_INTERNAL_DEST.{{ column }}
   {% endfor %}
   {% for predicate in args.incremental_predicates or [] %} AND ({{ predicate }}) {% endfor %}

@@ -1,5 +1,6 @@
 """A dbt project with StarRocks' own adapter: seeds, views, tables, incremental models, tests, documentation."""
 
+import contextlib
 import functools
 import json
 import os
@@ -181,3 +182,122 @@ def test_incremental_models_on_iceberg(tmp_path):
             (2, [(1, "a", 1, 10, "x", None), (2, "a", 1, 21, "x", Decimal("0.21")), (3, "a", 2, 30, None, Decimal("0.30"))])]
         assert [lake.sql(f"DESC glue.d.{name}")[3][1].lower() for name in models] == ["bigint", "int"]
         assert [(snapshots, len(rows)) for snapshots, rows in run("(4, 'a', 3, 40)", "cents", "--full-refresh")] == [(1, 5)] * 2
+
+
+def write_project(folder, engine, files, **target):
+    output = {"type": "starrocks", "host": "127.0.0.1", "port": engine.query_port, "schema": "d", "username": "root", "password": "",
+              "threads": 4}
+    defaults = {"dbt_project.yml": "{name: books, profile: books}", "macros/roost.sql": (REPO / "docs/dbt/roost.sql").read_text(),
+                "profiles.yml": json.dumps({"books": {"target": "dev", "outputs": {"dev": output | target}}})}
+    for name, text in (defaults | files).items():
+        if text is not None:
+            (folder / name).parent.mkdir(exist_ok=True)
+            (folder / name).write_text(text)
+
+
+def snapshot(name, settings):
+    return (f"{{% snapshot {name} %}}{{{{ config({settings}) }}}} "
+            "select * from {{ source('erp', 'customers') }} {% endsnapshot %}")
+
+
+FOREVER = """dbt_valid_to_current="cast('9999-12-31' as datetime)" """
+SNAPSHOTS = {"by_time": f"unique_key='id', strategy='timestamp', updated_at='changed', hard_deletes='invalidate', {FOREVER}",
+             "by_check": "unique_key=['id', 'book'], strategy='check', check_cols=['credit'], hard_deletes='invalidate'",
+             "by_all": f"unique_key='id', strategy='check', check_cols='all', hard_deletes='new_record', {FOREVER}"}
+
+
+@pytest.mark.parametrize("catalog", ["default_catalog", "glue"])
+def test_a_project_in_two_catalogs(tmp_path, catalog):
+    """The profile names one catalog, and the models in `other` name the other."""
+    other = "glue" if catalog == "default_catalog" else "default_catalog"
+    staged = "select id, {{ var('credit', 'credit') }} as credit from {{ ref('staged') }}"
+    files = {"models/sources.yml": "{sources: [{name: erp, schema: d, tables: [{name: customers}]}]}",
+             "models/staged.sql": "{{ config(grants={'select': ['role:public']}) }} select * from {{ source('erp', 'customers') }}",
+             "models/report.sql": "select sum(credit) as credit from {{ ref('other_table') }}",
+             "models/changed.sql": "{{ config(materialized=var('kind', 'table'), catalog='default_catalog') }}" + staged,
+             "models/late_key.sql": "{{ config(materialized='incremental', unique_key=var('key', none)) }}" + staged}
+    for prefix, settings in ("own", ""), ("other", f", catalog='{other}'"):
+        files[f"models/{prefix}_table.sql"] = f"{{{{ config(materialized='table'{settings}) }}}} {staged}"
+        files[f"models/{prefix}_keyed.sql"] = f"{{{{ config(materialized='incremental', unique_key='id'{settings}) }}}} {staged}"
+    files |= {f"snapshots/{name}.sql": snapshot(name, settings) for name, settings in SNAPSHOTS.items()}
+    files["snapshots/elsewhere.sql"] = snapshot("elsewhere", SNAPSHOTS["by_check"] + f", catalog='{other}'")
+    with Lake(be=1) as lake:
+        write_project(tmp_path, lake, files, catalog=catalog)
+        lake.sql("CREATE DATABASE IF NOT EXISTS d")
+        lake.sql(f"CREATE TABLE {catalog}.d.customers (id INT, book STRING, credit INT, changed DATETIME)")
+
+        def build(rows, *options):
+            values = ", ".join(f"({key}, 'a', {credit}, '2026-01-{credit}')" for key, credit in rows)
+            lake.sql(f"INSERT OVERWRITE {catalog}.d.customers VALUES {values}")
+            run_dbt(lake, tmp_path, "build", *options)
+
+        def stored(table, condition="TRUE"):
+            return sorted(lake.sql(f"SELECT id, credit FROM {table} WHERE {condition}"))
+
+        def check(current, merged):
+            assert [stored(f"{catalog}.d.own_table"), stored(f"{other}.d.other_table"), stored("d.changed")] == [current] * 3
+            assert [stored(f"{catalog}.d.own_keyed"), stored(f"{other}.d.other_keyed"), stored(f"{catalog}.d.late_key")] == [merged] * 3
+            assert lake.sql("SELECT * FROM d.report") == ((sum(credit for _, credit in current),),)
+            assert stored(f"{catalog}.d.by_check", "dbt_valid_to IS NULL") == stored(f"{other}.d.elsewhere", "dbt_valid_to IS NULL") == current
+            assert stored(f"{catalog}.d.by_time", "dbt_valid_to = '9999-12-31'") == current
+            assert stored(f"{catalog}.d.by_all", "dbt_valid_to = '9999-12-31' AND dbt_is_deleted = 'False'") == current
+
+        build([(1, 10), (2, 20), (3, 30)])
+        build([(1, 10), (2, 25)], "--vars", "key: id")
+        with pytest.raises(AssertionError, match="ERROR=6 SKIP=1"):
+            run_dbt(lake, tmp_path, "run", "--full-refresh", "--vars", "{credit: misspelled, kind: view}")
+        check([(1, 10), (2, 25)], [(1, 10), (2, 25), (3, 30)])
+        returned = [(1, 11), (2, 25), (3, 30)]
+        build(returned, "--full-refresh", "--vars", "{key: id, kind: view}")
+        check(returned, returned)
+        for name in "by_time", "by_check":
+            assert stored(f"{catalog}.d.{name}") == [(1, 10), (1, 11), (2, 20), (2, 25), (3, 30), (3, 30)]
+        assert [name for name, in lake.sql("SHOW TABLES FROM glue.d") if "__dbt" in name] == []
+        run_dbt(lake, tmp_path, "docs", "generate", "--no-compile")
+        described = json.loads((tmp_path / "target/catalog.json").read_text())["nodes"]
+        assert [list(described[f"model.books.{name}"]["columns"]) for name in ("own_table", "other_table", "changed")] == [["id", "credit"]] * 3
+
+
+def test_what_the_macros_cannot_do_is_a_compilation_error(tmp_path):
+    files = {"macros/names.sql": "{% macro generate_schema_name(name, node) %}"
+                                 "{{ roost_schema('d', node) if node.name != 'misplaced' else 'd' }}{% endmacro %}",
+             "models/misplaced.sql": "{{ config(materialized='table', catalog='glue') }} select 1 as id",
+             "models/placed.sql": "{{ config(materialized='table', catalog='glue') }} select 1 as id",
+             "models/in_folder.sql": "{{ config(materialized='table', catalog='folder') }} select 2 as id",
+             "models/batches.sql": "{{ config(materialized='incremental', incremental_strategy='microbatch', event_time='day', "
+                                   "begin=modules.datetime.date.today().isoformat(), batch_size='year') }} select current_date() as day",
+             "snapshots/moved.sql": "{% snapshot moved %}{{ config(unique_key='id', strategy='check', check_cols='all', catalog='glue') }} "
+                                    "select 1 as id {% endsnapshot %}"}
+    with Lake(be=1) as lake:
+        write_project(tmp_path, lake, files)
+        for statement in ("CREATE DATABASE IF NOT EXISTS d", "CREATE DATABASE IF NOT EXISTS folder.d", "CREATE TABLE d.moved (id INT)",
+                          "CREATE TABLE folder.d.in_folder AS SELECT 1 AS id"):
+            lake.sql(statement)
+        with pytest.raises(AssertionError, match="PASS=1 WARN=0 ERROR=4") as failure:
+            run_dbt(lake, tmp_path, "build")
+        for reason in "ref() would not find it", "a folder catalog cannot drop", "would replace the whole table", "copy it with":
+            assert reason in str(failure.value)
+        assert lake.sql("SELECT * FROM folder.d.in_folder") == lake.sql("SELECT * FROM glue.d.placed") == ((1,),)
+
+
+def test_the_package_and_a_failed_seed(engine, tmp_path):
+    repository, folder = tmp_path / "repository", tmp_path / "project"
+    shutil.copytree(REPO / "docs/dbt", repository / "docs/dbt")
+    for command in "init", "add .", "-c user.name=test -c user.email=test@example.com commit -m Package", "tag release":
+        subprocess.run(["git", *command.split()], cwd=repository, check=True, capture_output=True)
+    folder.mkdir()
+    write_project(folder, engine, {
+        "macros/roost.sql": None, "seeds/rates.csv": "id,rate\n1,5\n",
+        "models/joined.sql": "{{ config(materialized='table') }} select 'a' || rate as name from {{ ref('rates') }}",
+        "packages.yml": json.dumps({"packages": [{"git": repository.as_uri(), "subdirectory": "docs/dbt", "revision": "release"}]})})
+    run_dbt(engine, folder, "deps")
+    with pytest.raises(AssertionError, match="to macro-paths"):
+        run_dbt(engine, folder, "build")
+    (folder / "dbt_project.yml").write_text("{name: books, profile: books, macro-paths: [macros, dbt_packages/roost]}")
+    run_dbt(engine, folder, "build")
+    assert engine.sql("SELECT * FROM d.joined") == (("a5",),)
+    for text, rows in ("id,rate\n2,6\n", ((2, 6),)), ("id,misspelled\n3,7\n", None):
+        (folder / "seeds/rates.csv").write_text(text)
+        with contextlib.nullcontext() if rows else pytest.raises(AssertionError, match="misspelled"):
+            run_dbt(engine, folder, "seed")
+        assert engine.sql("SELECT * FROM d.rates") == ((2, 6),)

@@ -558,7 +558,6 @@ int sql_infoschema_needed_rows(struct sql_session *s, const char *db, const char
 		         { fill_tables, add_external_table },
 		         { fill_columns, add_columns },
 		         { fill_views, add_view } };
-	db = meta_is_external(db) ? db : s->db;
 	for (enum sql_lake_depth i = 0; meta_is_external(db) && i < ARRAY_LEN(external); i++) {
 		if (t->fill != external[i].own)
 			continue;

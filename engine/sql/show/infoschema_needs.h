@@ -21,8 +21,7 @@ bool sql_needs_include(const struct sql_needs *n, const char *db, const char *ta
 /* Returns a new list that has every needed table name, or NULL if the conditions do not list them. */
 json_t *sql_needs_listed(const struct sql_needs *n);
 
-/* Returns rows as sql_infoschema_rows() does, but may omit those that the query does not need. The rows describe the catalog of `db` if that
- * is external, or else the session's catalog. */
+/* Returns rows as sql_infoschema_rows() does, but may omit those that the query does not need. The rows describe the catalog of `db`. */
 int sql_infoschema_needed_rows(struct sql_session *s, const char *db, const char *table,
                                json_t *query, struct sql_rows *rows, struct err *err);
 

@@ -157,7 +157,8 @@ static int replace_table(void *arg, json_t *node, struct err *err)
 	                               ? xstrdup(ast_str(node, "table_name"))
 	                               : table_named(r->db, node);
 	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
-	int rc = table ? sql_infoschema_needed_rows(r->s, db, table, r->parsed, &rows, err) : 0;
+	const char *of = *ast_str(node, "catalog_name") ? db : r->s->db;
+	int rc = table ? sql_infoschema_needed_rows(r->s, of, table, r->parsed, &rows, err) : 0;
 	if (rc < 0 || !table)
 		return rc;
 	const char *alias = ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name");
