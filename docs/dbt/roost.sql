@@ -1,15 +1,30 @@
 {# Adapts dbt-starrocks to Roost, and to packages written for other warehouses. Install this directory as a package, or copy this file into macros/. #}
 
-{# A profile cannot set variables, and hooks miss tests and introspective queries. #}
+{# A profile cannot set variables, and hooks miss tests and introspective queries. The adapter turns autocommit off, but rarely commits. #}
 {% macro statement(name=none, fetch_result=false, auto_begin=true, language='sql') -%}
   {%- if execute -%}
     {%- set sql = caller() -%}
     {%- if target.type == 'starrocks' -%}
-      {%- do adapter.execute("SET sql_mode = concat(replace(@@sql_mode, ',STANDARD_SQL', ''), ',STANDARD_SQL')") -%}
+      {%- do adapter.execute("SET autocommit = 1, sql_mode = concat(replace(@@sql_mode, ',STANDARD_SQL', ''), ',STANDARD_SQL')") -%}
     {%- endif -%}
     {%- call dbt.statement(name, fetch_result, auto_begin, language) %}{{ sql }}{% endcall -%}
   {%- endif -%}
 {%- endmacro %}
+
+{# dbt sends on-run hooks without any macro. They commit only if Roost has recognized dbt's query comment, and turned autocommit on. #}
+{% macro roost_check_hooks() %}
+  {% set hooks = (graph.get('nodes') or {}).values() | selectattr('resource_type', 'eq', 'operation') | list %}
+  {% if hooks and not adapter.execute('SELECT @@autocommit OR NOT @@roost_driver_transactions', fetch=true)[1][0][0] %}
+    {% for tag in ['on-run-start', 'on-run-end'] %}
+      {% set texts = [] %}
+      {% for hook in hooks if tag in hook.tags %}{% do texts.append(hook.raw_code | lower | replace(' ', '')) %}{% endfor %}
+      {% if texts and 'setautocommit=1' not in texts | join %}
+        {% do exceptions.raise_compiler_error("With this query-comment, dbt would never commit the " ~ tag ~ " hooks; "
+          ~ "add 'SET autocommit = 1' as the first of them, or install Roost's macros as a package") %}
+      {% endif %}
+    {% endfor %}
+  {% endif %}
+{% endmacro %}
 
 {# == Catalogs. The adapter cannot give a node a database, so a schema outside the profile's catalog is written CATALOG.SCHEMA. == #}
 {% macro roost_place(relation) %}
@@ -61,6 +76,7 @@
 {% endmacro %}
 
 {% macro starrocks__list_relations_without_caching(relation) %}
+  {% do roost_check_hooks() %} {# dbt lists relations on a new connection, before it runs any hook. #}
   {% if '.' not in relation.schema %}{{ return(dbt.starrocks__list_relations_without_caching(relation)) }}{% endif %}
   {% set catalog, schema = roost_place(relation) %}
   {% set sql %}

@@ -114,7 +114,7 @@ class Loaded(engine_fixture.Engine):
     def client(self, **options: object) -> Any:
         """A connection whose rows C decodes, as DuckDB's are: PyMySQL takes longer for 18,000 rows than the engine."""
         return c_client().connect(host="127.0.0.1", port=self.query_port, user="root", charset="utf8mb4", database=self.suite.name,
-                                  read_timeout=900, **options)
+                                  read_timeout=900, autocommit=True, **options)
 
     def cpu_seconds(self) -> float:
         """Of all other processes of this namespace: the nodes, their executors and the object store."""

@@ -50,6 +50,11 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: More than 5% of the queries fail
+    - alert: RoostWritesNotCommitted
+      expr: increase(roost_fe_abandoned_transactions_total[1h]) > 0
+      labels: {severity: warning}
+      annotations:
+        summary: A connection ended with uncommitted writes, which were rolled back
     - alert: RoostQueueRefuses
       expr: increase(starrocks_fe_query_queue_rejected[5m]) > 0 or increase(starrocks_fe_query_queue_timeout[5m]) > 0
       labels: {severity: warning}

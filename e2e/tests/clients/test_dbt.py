@@ -280,6 +280,31 @@ def test_what_the_macros_cannot_do_is_a_compilation_error(tmp_path):
         assert lake.sql("SELECT * FROM folder.d.in_folder") == lake.sql("SELECT * FROM glue.d.placed") == ((1,),)
 
 
+def test_hooks_and_operations_commit(engine, tmp_path):
+    def insert(name):
+        return f"insert into d.log values ('{name}')"
+
+    def logged(*commands, **settings):
+        project = {"name": "books", "profile": "books", "models": {"+post-hook": insert("post")}, "on-run-start": insert("start"),
+                   "on-run-end": insert("end")} | settings
+        operation = f'{{% macro record() %}}{{% do run_query("{insert("operation")}") %}}{{% endmacro %}}'
+        write_project(tmp_path, engine, {"dbt_project.yml": json.dumps(project), "models/one.sql": "select 1 as id",
+                                         "macros/record.sql": operation} | ({} if settings else {"macros/roost.sql": None}))
+        engine.sql("TRUNCATE TABLE d.log")
+        for command in commands:
+            run_dbt(engine, tmp_path, *command.split())
+        return sorted(name for name, in engine.sql("SELECT * FROM d.log"))
+
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql("CREATE TABLE d.log (name STRING)")
+    everything = ["end", "operation", "post", "start"]
+    assert logged("run", "run-operation record") == everything, "without the macros"
+    with pytest.raises(AssertionError, match="would never commit"):
+        logged("run", **{"query-comment": "nightly"})
+    hooks = {f"on-run-{name}": ["SET autocommit = 1", insert(name)] for name in ("start", "end")}
+    assert logged("run", "run-operation record", **{"query-comment": "nightly"}, **hooks) == everything
+
+
 def test_the_package_and_a_failed_seed(engine, tmp_path):
     repository, folder = tmp_path / "repository", tmp_path / "project"
     shutil.copytree(REPO / "docs/dbt", repository / "docs/dbt")
@@ -293,9 +318,11 @@ def test_the_package_and_a_failed_seed(engine, tmp_path):
     run_dbt(engine, folder, "deps")
     with pytest.raises(AssertionError, match="to macro-paths"):
         run_dbt(engine, folder, "build")
-    (folder / "dbt_project.yml").write_text("{name: books, profile: books, macro-paths: [macros, dbt_packages/roost]}")
+    (folder / "dbt_project.yml").write_text(
+        "{name: books, profile: books, macro-paths: [macros, dbt_packages/roost], query-comment: nightly, "
+        "on-run-end: 'insert into d.joined values (1)'}")
     run_dbt(engine, folder, "build")
-    assert engine.sql("SELECT * FROM d.joined") == (("a5",),)
+    assert engine.sql("SELECT * FROM d.joined ORDER BY 1") == (("1",), ("a5",))
     for text, rows in ("id,rate\n2,6\n", ((2, 6),)), ("id,misspelled\n3,7\n", None):
         (folder / "seeds/rates.csv").write_text(text)
         with contextlib.nullcontext() if rows else pytest.raises(AssertionError, match="misspelled"):

@@ -118,6 +118,21 @@ tests:
     exp_alerts: []
 - interval: 1m
   input_series:
+  - series: roost_fe_abandoned_transactions_total{namespace="n",instance="i"}
+    values: 0 0 0 1 1
+  alert_rule_test:
+  - eval_time: 2m
+    alertname: RoostWritesNotCommitted
+    exp_alerts: []
+  - eval_time: 4m
+    alertname: RoostWritesNotCommitted
+    exp_alerts:
+    - exp_labels:
+        severity: warning
+        namespace: n
+        instance: i
+- interval: 1m
+  input_series:
   - series: starrocks_fe_query_queue_rejected{namespace="n",instance="i"}
     values: 0 0 3 3 3
   alert_rule_test:

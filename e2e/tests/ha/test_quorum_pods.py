@@ -34,7 +34,7 @@ class Pod:
         self.process.wait(60)
 
     def sql(self, statement):
-        with pymysql.connect(host=self.address, port=9030, user="root") as c, c.cursor() as cursor:
+        with pymysql.connect(host=self.address, port=9030, user="root", autocommit=True) as c, c.cursor() as cursor:
             cursor.execute(statement)
             return cursor.fetchall()
 

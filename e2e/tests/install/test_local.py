@@ -41,7 +41,7 @@ class Local:
         return int(done.stdout.split()[0])
 
     def sql(self, statement, **options):
-        with contextlib.closing(pymysql.connect(host="127.0.0.1", port=self.port, user="root", **options)) as c, c.cursor() as cursor:
+        with pymysql.connect(host="127.0.0.1", port=self.port, user="root", autocommit=True, **options) as c, c.cursor() as cursor:
             cursor.execute(statement)
             return cursor.fetchall()
 

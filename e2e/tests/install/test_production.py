@@ -131,7 +131,7 @@ class Site:
         host = self.kubelet.call("services/analytics-fe-service")["spec"]["clusterIP"]
         trust = ssl.create_default_context(cafile=self.folder / "ca.pem")
         trust.check_hostname = False
-        options = {"user": "root", "password": self.password, **(options or {"ssl": trust})}
+        options = {"user": "root", "password": self.password, "autocommit": True, **(options or {"ssl": trust})}
         try:
             with pymysql.connect(host=host, port=9030, read_timeout=120, **options) as connection, connection.cursor() as cursor:
                 cursor.execute(statement)

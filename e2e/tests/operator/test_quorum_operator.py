@@ -161,7 +161,7 @@ def test_from_one_to_three_asleep_and_back(plane, tmp_path):
             service.start()
 
             def sql(statement):
-                with pymysql.connect(host=address, port=9030, user="root") as c, c.cursor() as cursor:
+                with pymysql.connect(host=address, port=9030, user="root", autocommit=True) as c, c.cursor() as cursor:
                     cursor.execute(statement)
                     return cursor.fetchall()
 

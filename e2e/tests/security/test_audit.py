@@ -65,10 +65,13 @@ def test_the_default_log_has_true_outcomes_and_expires():
             link.query("INSERT INTO d.t VALUES (5)")
             with pytest.raises(pymysql.MySQLError, match="already exists"):
                 link.query("CREATE TABLE d.t (k INT)")
-            for statement in "SET autocommit = 0", "INSERT INTO d.t VALUES (6)", "ROLLBACK":
+            for statement in "SET roost_driver_transactions = false, autocommit = 0", "INSERT INTO d.t VALUES (6)":
                 link.query(statement)
+            with pytest.raises(pymysql.MySQLError, match="1196"):
+                link.rollback()
         assert e.scalar("SELECT sum(k) FROM d.t WHERE k > 3") == 11
-        assert logged("COMMIT%implicit%") == logged("COMMIT%autocommitted%") == (("OK", 0),)
+        assert logged("COMMIT%implicit%") == (("OK", 0),)
+        assert logged("ROLLBACK") == (("ERR", 0),)
         e.sql("CREATE USER eva")
         e.sql("EXECUTE AS eva WITH NO REVERT")
         assert e.scalar("SELECT user FROM information_schema.audit_log WHERE stmt LIKE 'EXECUTE AS%'") == "root"

@@ -226,7 +226,7 @@ class Engine:
 
     def connect(self, **options):
         settings = {"host": "127.0.0.1", "port": self.query_port, "user": "root", "connect_timeout": 60,
-                    "read_timeout": PATIENCE}
+                    "read_timeout": PATIENCE, "autocommit": True}
         return Client(**{**settings, **options})
 
     def sql(self, statement, **options):

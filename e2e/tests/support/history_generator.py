@@ -84,6 +84,8 @@ class Generator:
             if touched and not (self.on("own_writes") and self.on("snapshots")):
                 operation = self.statements.pick((2, "", self.statements.plain_insert),
                                                  (d.kind == "PRIMARY", "column_lists", self.statements.partial_insert))[1](d)
+            elif how == "driver" and not touched:  # Reads and failed writes do not start its transaction.
+                operation = self.statements.plain_insert(d)
             elif self.on("snapshots") and self.chance.random() < 0.3:
                 operation = self.statements.scan(d, with_x=False) if self.chance.random() < 0.6 else self.statements.query(d)
             else:

@@ -174,13 +174,15 @@ class Writes(Session):
     def global_setting(self) -> None:
         """A connected driver that never commits is not affected."""
         text, rows = self.source()
-        with GLOBAL_SETTING, self.connect(autocommit=False) as driver:
-            self.sql("SET GLOBAL roost_driver_transactions = true")
+        with GLOBAL_SETTING:
+            self.sql("SET GLOBAL roost_driver_transactions = false")
             try:
+                driver = self.connect(autocommit=False)
+            finally:
+                self.sql("SET GLOBAL roost_driver_transactions = true")
+            with driver:
                 self.log.append(f"driver: INSERT INTO t {text}")
                 execute(driver, f"INSERT INTO t {text}")
-            finally:
-                self.sql("SET GLOBAL roost_driver_transactions = false")
         self.t.put(rows)
 
     def trino(self) -> None:

@@ -309,7 +309,7 @@ def test_set_names_one_table(engine, run):
 
 def test_set_in_a_drivers_transaction(engine, run):
     accounts(engine)
-    run("SET roost_driver_transactions = true, autocommit = 0", "SET @v = (SELECT v FROM d.t WHERE k = 1)")
+    run("SET roost_driver_transactions = true, autocommit = 0", "BEGIN", "SET @v = (SELECT v FROM d.t WHERE k = 1)")
     engine.sql("UPDATE d.t SET v = v + 1000")
     run("UPDATE d.t SET v = @v + 1 WHERE k = 1")
     fails(run, "COMMIT", 1213)

@@ -7,6 +7,7 @@
 #include "engine/sql/plancache/generic.h"
 #include "engine/sql/plancache/logical.h"
 #include "engine/sql/plancache/point.h"
+#include "engine/sql/session/driver.h"
 #include "lib/net/prom.h"
 
 enum { METRICS_MAX = 1024 * 1024 };
@@ -15,6 +16,9 @@ static void of_queries(struct buf *out, const struct front_stats *s, const struc
 {
 	prom_single(out, "starrocks_fe_connection_total", "gauge", "Open MySQL connections",
 	            (double)s->connections);
+	prom_single(out, "roost_fe_abandoned_transactions_total", "counter",
+	            "Connections that ended or were reset with uncommitted writes",
+	            (double)sql_driver_abandoned);
 	prom_single(out, "starrocks_fe_request_total", "counter", "Statements of all kinds",
 	            (double)s->statements);
 	prom_single(out, "starrocks_fe_query_total", "counter", "Queries", (double)s->queries);

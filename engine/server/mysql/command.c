@@ -9,6 +9,7 @@
 #include "engine/server/mysql/result.h"
 #include "engine/sql/session/resume.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/session/driver.h"
 #include "engine/parser/dialect/error_position.h"
 #include "lib/base/fd_tune.h"
 
@@ -113,6 +114,7 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 	_cleanup_buf_ struct buf converted = BUF_INIT(3 * (size_t)WIRE_PACKET_MAX);
 	if (to_utf8(c, &payload, &converted, &err) < 0)
 		return wire_send_failure(c, &err);
+	sql_driver_note_request(c->session, payload);
 	struct str rest = payload, one, next;
 	const char *from = payload.p;
 	int have = sql_session_split(c->session, &rest, &one, &err);

@@ -6,6 +6,7 @@
 #include "engine/server/mysql/cell.h"
 #include "engine/server/mysql/handshake.h"
 #include "engine/server/mysql/latin1.h"
+#include "engine/sql/session/driver.h"
 #include "lib/base/mem.h"
 
 static uint32_t status_of(const struct wire_result *r)
@@ -263,8 +264,11 @@ int wire_result_fetch(struct wire_result *r, struct sql_cursor *cursor, uint32_t
 
 uint16_t wire_status(struct sql_session *session)
 {
+	/* MariaDB's drivers send no ROLLBACK without this flag, and would miss its error. */
+	const bool pending =
+		sql_session_in_transaction(session) || sql_driver_has_committed(session);
 	return (sql_session_autocommits(session) ? WIRE_STATUS_AUTOCOMMIT : 0) |
-	       (sql_session_in_transaction(session) ? WIRE_STATUS_IN_TRANSACTION : 0) |
+	       (pending ? WIRE_STATUS_IN_TRANSACTION : 0) |
 	       (sql_session_speaks_trino(session) ? WIRE_STATUS_NO_BACKSLASH_ESCAPES : 0);
 }
 

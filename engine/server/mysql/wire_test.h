@@ -8,6 +8,7 @@
 #include "engine/sql/session/settings.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/session/driver.h"
 #include "engine/sql/session/charset.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/resume.h"
@@ -244,6 +245,17 @@ bool sql_session_autocommits(struct sql_session *s)
 {
 	(void)s;
 	return true;
+}
+
+bool sql_driver_has_committed(const struct sql_session *s)
+{
+	(void)s;
+	return false;
+}
+
+void sql_driver_note_request(struct sql_session *s, struct str request)
+{
+	(void)s, (void)request;
 }
 
 bool sql_session_in_transaction(const struct sql_session *s)

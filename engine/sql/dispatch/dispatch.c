@@ -113,7 +113,7 @@ static int try_cached_plan(struct sql_session *s, struct str sql, struct sql_sin
 {
 	struct sql_known known;
 	if (map_get(s->variables, "sql_select_limit") || s->txn.open || s->next_access ||
-	    !sql_session_autocommits(s) || s->runs_stored)
+	    s->runs_stored)
 		return SQL_NOT_MINE;
 	struct sql_query_context cx = sql_session_settings(s);
 	cx.rewrites = sql_session_rewrites(s);

@@ -1,5 +1,6 @@
 #include "engine/parser/dialect/syntax.h"
 #include "engine/sql/dml/transactions.h"
+#include "engine/sql/session/driver.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/query/variables.h"
 
@@ -68,13 +69,7 @@ static int set_user_variable(struct sql_session *s, const struct sql_assignment 
 	autofree char *text = NULL, *literal = NULL;
 	int rc = 0;
 	if (a->value.kind == SQL_VALUE_EXPRESSION) {
-		int access = s->next_access;
-		bool started = sql_transaction_start_for_driver(s);
 		rc = sql_variables_eval(s, a->value.text, &text, &literal, err);
-		if (started && !s->txn.view) { /* it has read no table */
-			sql_txn_clear(&s->txn);
-			s->next_access = access;
-		}
 	} else if (a->value.kind == SQL_VALUE_TEXT) { /* a bare word */
 		struct buf quoted = BUF_INIT(SQL_TEXT_MAX);
 		sql_put_text(&quoted, str_of(a->value.text));
@@ -118,6 +113,13 @@ static int set_one(struct sql_session *s, const struct sql_assignment *a, struct
 	return rc < 0 ? rc : sql_var_set(s, a->name, a->scope, value, err);
 }
 
+/* The client will send no COMMIT after such a change. */
+static bool ends_transaction(enum sql_driver_mode before, enum sql_driver_mode after)
+{
+	return before != after &&
+	       (before == SQL_DRIVER_TRANSACTIONS || after == SQL_DRIVER_AUTOCOMMIT);
+}
+
 int sql_run_set(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                 struct err *err)
 {
@@ -131,9 +133,9 @@ int sql_run_set(struct sql_session *s, const struct sql_statement *st, struct sq
 	else if (st->access)
 		s->next_access = (int)st->access;
 	for (size_t i = 0; i < st->sets.n; i++) {
-		bool manual = !sql_session_autocommits(s);
+		const enum sql_driver_mode before = sql_driver_mode(s);
 		int rc = set_one(s, &st->sets.v[i], err);
-		if (rc == 0 && manual && sql_session_autocommits(s))
+		if (rc == 0 && ends_transaction(before, sql_driver_mode(s)))
 			rc = sql_transaction_commit(s, err);
 		if (rc < 0)
 			return rc;

@@ -1,22 +1,34 @@
 /* BEGIN, COMMIT, ROLLBACK, savepoints and KILL TRANSACTION. */
 #include "engine/sql/dml/transactions.h"
 
+#include <errno.h>
+
 #include "engine/sql/write/commit.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/sql/session/driver.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/catalog/state/external.h"
 #include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
+
+/* For a driver, SET TRANSACTION holds until COMMIT or ROLLBACK, although its reads start no transaction. */
+static void end(struct sql_session *s, const char *why)
+{
+	s->autocommitted = 0;
+	if (s->next_access && sql_driver_mode(s) == SQL_DRIVER_TRANSACTIONS)
+		s->next_access = SQL_ACCESS_DEFAULT;
+	sql_txn_drop(&s->txn, s->server->meta, why);
+}
 
 static int commit(struct sql_session *s, struct err *err)
 {
 	int rc = 0;
-	s->autocommitted = false;
 	if (s->txn.parts.n) {
 		const struct sql_query_context cx = sql_session_write_context(s);
 		rc = sql_commit(&cx, &s->txn, err);
 	}
-	sql_txn_drop(&s->txn, s->server->meta, rc < 0 ? err->msg : NULL);
+	end(s, rc < 0 ? err->msg : NULL);
 	return rc;
 }
 
@@ -40,14 +52,6 @@ static void start(struct sql_session *s, enum sql_access access)
 	s->txn.open = true;
 	s->txn.read_only =
 		access ? access == SQL_READ_ONLY : sql_session_bool(s, "transaction_read_only");
-}
-
-bool sql_transaction_start_for_driver(struct sql_session *s)
-{
-	bool starts = !s->txn.open && !sql_session_autocommits(s);
-	if (starts)
-		start(s, SQL_ACCESS_DEFAULT);
-	return starts;
 }
 
 static bool changes_rows(const struct sql_statement *st)
@@ -85,27 +89,75 @@ static bool is_read_only(struct sql_session *s)
 	                      : sql_session_bool(s, "transaction_read_only");
 }
 
+/* Gives up a driver's transaction that has written nothing, so that the session sees later commits. */
+static void release_if_empty(struct sql_txn *t)
+{
+	if (!t->implicit || t->parts.n)
+		return;
+	json_t *savepoints = TAKE_PTR(t->savepoints);
+	sql_txn_clear(t);
+	t->savepoints = savepoints;
+}
+
+/* No transaction can hold a write to FILES() or to an external table. */
+static int enter_external_write(struct sql_session *s, struct err *err)
+{
+	if (s->txn.parts.n)
+		return err_set(err, SQL_ERR(1235),
+		               "Cannot write to an external table or FILES() while other writes "
+		               "are uncommitted, because it is done outside of transactions; send "
+		               "COMMIT first");
+	release_if_empty(&s->txn);
+	s->autocommitting = s->txn.open || !sql_session_autocommits(s);
+	return 0;
+}
+
+static int enter_write(struct sql_session *s, const struct sql_statement *st, struct err *err)
+{
+	if (st->files || meta_is_external(st->db ? st->db : s->db))
+		return enter_external_write(s, err);
+	if (s->txn.open)
+		return 0;
+	const enum sql_driver_mode mode = sql_driver_mode(s);
+	if (mode == SQL_DRIVER_UNDECIDED)
+		return err_set(err, SQL_ERR(1105),
+		               "Cannot write with autocommit = 0 until an administrator decides: "
+		               "with SET GLOBAL roost_driver_transactions = true, writes wait for "
+		               "COMMIT and are lost without it; with SET GLOBAL "
+		               "roost_driver_transactions = false, each commits at once and cannot "
+		               "be rolled back");
+	s->txn.open = s->txn.implicit = mode == SQL_DRIVER_TRANSACTIONS;
+	s->autocommitting = mode == SQL_DRIVER_IMMEDIATE;
+	return 0;
+}
+
 int sql_transaction_enter(struct sql_session *s, const struct sql_statement *st, struct err *err)
 {
-	bool starts = changes_rows(st) || st->kind == SQL_STATEMENT_QUERY ||
-	              st->kind == SQL_STATEMENT_EXECUTE || st->kind == SQL_STATEMENT_SAVEPOINT;
 	if (writes(st) && is_read_only(s))
 		return err_set(err, SQL_ERR(1792),
 		               "Cannot execute statement in a READ ONLY transaction");
 	if (s->txn.view)
 		meta_read_view_idle(s->txn.view, false);
-	if (starts)
-		(void)sql_transaction_start_for_driver(s);
-	if (s->txn.open && !is_temporary_definition(st) &&
-	    (is_definition(st) || st->kind == SQL_STATEMENT_BEGIN))
+	if (changes_rows(st))
+		return enter_write(s, st, err);
+	if (is_temporary_definition(st) || !(is_definition(st) || st->kind == SQL_STATEMENT_BEGIN))
+		return 0;
+	if (s->txn.open)
 		return sql_transaction_commit(s, err);
+	sql_txn_clear(&s->txn); /* A driver can have savepoints before its first write. */
 	return 0;
 }
 
 void sql_transaction_leave(struct sql_session *s, const struct sql_statement *st, int rc)
 {
-	s->autocommitted |= rc == 0 && !s->txn.open && changes_rows(st);
-	if (changes_rows(st) || st->kind == SQL_STATEMENT_QUERY)
+	if (changes_rows(st)) {
+		s->autocommitted += s->autocommitting && (rc == 0 || rc == -ETIMEDOUT);
+		s->autocommitting = false;
+		if (rc < 0)
+			release_if_empty(&s->txn);
+	}
+	if (s->next_access && (changes_rows(st) || st->kind == SQL_STATEMENT_QUERY) &&
+	    sql_driver_mode(s) != SQL_DRIVER_TRANSACTIONS)
 		s->next_access = SQL_ACCESS_DEFAULT;
 	if (s->txn.view)
 		meta_read_view_idle(s->txn.view, true);
@@ -115,7 +167,7 @@ void sql_transaction_leave(struct sql_session *s, const struct sql_statement *st
 int sql_run_begin(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                   struct err *err)
 {
-	s->autocommitted = false;
+	s->autocommitted = 0;
 	start(s, st->access);
 	if (st->snapshot)
 		sql_txn_snapshot(&s->txn, s->server->meta);
@@ -162,7 +214,7 @@ int sql_run_savepoint(struct sql_session *s, const struct sql_statement *st, str
                       struct err *err)
 {
 	struct sql_txn *t = &s->txn;
-	if (!t->open) {
+	if (!t->open && sql_driver_mode(s) != SQL_DRIVER_TRANSACTIONS) {
 		sql_warn_ignored(s, "SAVEPOINT without BEGIN", NULL);
 		return sink->ok(sink, 0, NULL, err);
 	}
@@ -171,9 +223,23 @@ int sql_run_savepoint(struct sql_session *s, const struct sql_statement *st, str
 	if (json_array_size(t->savepoints) >= META_TXN_PARTS_MAX)
 		return err_set(err, SQL_ERR(1105), "A transaction can have at most %d savepoints",
 		               META_TXN_PARTS_MAX);
-	json_array_append_new(t->savepoints, json_pack("{s:s, s:I}", "name", st->label, "parts",
-	                                               (json_int_t)t->parts.n));
+	json_array_append_new(t->savepoints,
+	                      json_pack("{s:s, s:I, s:I}", "name", st->label, "parts",
+	                                (json_int_t)t->parts.n, "autocommitted",
+	                                (json_int_t)s->autocommitted));
 	return sink->ok(sink, 0, NULL, err);
+}
+
+/* The rest of the transaction has been rolled back. */
+static int report_rollback(int64_t committed, struct sql_sink *sink, struct err *err)
+{
+	if (committed <= 0)
+		return sink->ok(sink, 0, NULL, err);
+	return err_set(err, SQL_ERR(1196),
+	               "Cannot roll back %lld of the writes, which committed at once. Writes to "
+	               "external tables and FILES() always do; others do unless BEGIN or "
+	               "roost_driver_transactions starts a transaction",
+	               (long long)committed);
 }
 
 /* Also ROLLBACK TO, which keeps the savepoint itself. Both remove the later ones. */
@@ -184,13 +250,16 @@ int sql_run_release(struct sql_session *s, const struct sql_statement *st, struc
 	size_t at = find_savepoint(t, st->label);
 	if (at == SIZE_MAX)
 		return err_set(err, SQL_ERR(1305), "SAVEPOINT %.200s does not exist", st->label);
-	if (st->kind == SQL_STATEMENT_ROLLBACK)
-		sql_txn_undo(t,
-		             (size_t)data_get_int(json_array_get(t->savepoints, at++), "parts", 0),
-		             s->server->meta, "ROLLBACK TO SAVEPOINT");
+	int64_t committed = 0;
+	if (st->kind == SQL_STATEMENT_ROLLBACK) {
+		const json_t *savepoint = json_array_get(t->savepoints, at++);
+		committed = s->autocommitted - data_get_int(savepoint, "autocommitted", 0);
+		sql_txn_undo(t, (size_t)data_get_int(savepoint, "parts", 0), s->server->meta,
+		             "ROLLBACK TO SAVEPOINT");
+	}
 	while (json_array_size(t->savepoints) > at)
 		(void)json_array_remove(t->savepoints, at);
-	return sink->ok(sink, 0, NULL, err);
+	return report_rollback(committed, sink, err);
 }
 
 int sql_run_rollback(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -198,18 +267,7 @@ int sql_run_rollback(struct sql_session *s, const struct sql_statement *st, stru
 {
 	if (st->label)
 		return sql_run_release(s, st, sink, err);
-	if (s->autocommitted && !sql_session_bool(s, "autocommit")) {
-		sql_audit_work(
-			s->server,
-			&(struct sql_audit_work){
-				.user = s->user, .peer = s->peer, .db = s->db, .session = s },
-			"COMMIT /* earlier writes were autocommitted */");
-		sql_warn(s, 1196,
-		         "Some non-transactional changed tables couldn't be rolled back: a "
-		         "transaction starts only with BEGIN, unless roost_driver_transactions is "
-		         "set");
-	}
-	s->autocommitted = false;
-	sql_txn_drop(&s->txn, s->server->meta, "ROLLBACK");
-	return sink->ok(sink, 0, NULL, err);
+	const int64_t committed = s->autocommitted;
+	end(s, "ROLLBACK");
+	return report_rollback(committed, sink, err);
 }

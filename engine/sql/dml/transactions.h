@@ -4,12 +4,10 @@
 
 #include "engine/sql/session/run.h"
 
-/* Rejects a write in a READ ONLY transaction, commits before DDL, and starts a driver's transaction. */
+/* Rejects a write in a READ ONLY transaction, commits before DDL, and starts a driver's transaction at its first write. */
 int sql_transaction_enter(struct sql_session *s, const struct sql_statement *st, struct err *err);
 void sql_transaction_leave(struct sql_session *s, const struct sql_statement *st, int rc);
 /* An implicit COMMIT. The transaction has ended afterwards, whatever the outcome. */
 int sql_transaction_commit(struct sql_session *s, struct err *err);
-/* Starts one if `autocommit = 0` asks for it and none is open. */
-bool sql_transaction_start_for_driver(struct sql_session *s);
 
 #endif

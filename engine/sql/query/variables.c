@@ -51,10 +51,12 @@ static int put_one(struct sql_session *s, const struct sql_token *t, struct buf 
 		return rc;
 	if (type == SQL_VAR_STRING)
 		sql_put_text(out, str_of(value));
+	else if (type == SQL_VAR_INT)
+		(void)buf_adds(out, value);
+	else if (strcmp(value, "undecided") == 0)
+		(void)buf_adds(out, "NULL");
 	else
-		(void)buf_adds(out, type == SQL_VAR_INT          ? value
-		                    : strcmp(value, "true") == 0 ? "1"
-		                                                 : "0");
+		(void)buf_adds(out, strcmp(value, "true") == 0 ? "1" : "0");
 	return 0;
 }
 

@@ -3,6 +3,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
+#include "engine/sql/session/driver.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/query.h"
@@ -120,6 +121,8 @@ void sql_session_set_groups(struct sql_session *s, const json_t *groups)
 
 static void roll_back(struct sql_session *s, const char *why)
 {
+	sql_driver_abandoned += s->txn.parts.n > 0;
+	s->autocommitted = 0;
 	sql_audit_rollback(s, why);
 	sql_txn_drop(&s->txn, s->server->meta, why);
 }
@@ -337,8 +340,7 @@ bool sql_session_speaks_trino(struct sql_session *s)
 bool sql_session_autocommits(struct sql_session *s)
 {
 	/* Only the session's own value counts: a global one would also hold for jobs, which never commit. */
-	return !s || !str_eqs(str_of(map_get(s->variables, "autocommit")), "false") ||
-	       !sql_session_bool(s, "roost_driver_transactions");
+	return !s || !str_eqs(str_of(map_get(s->variables, "autocommit")), "false");
 }
 
 bool sql_session_in_transaction(const struct sql_session *s)

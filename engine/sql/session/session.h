@@ -80,7 +80,7 @@ int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, 
 /* *sql becomes ours, and may lie in `to` then. */
 int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err);
 bool sql_session_speaks_trino(struct sql_session *s);
-/* False with autocommit = 0 and roost_driver_transactions: a statement then starts a transaction. s may be NULL in both. */
+/* False if the session has set autocommit = 0 (driver.h). s may be NULL in both. */
 bool sql_session_autocommits(struct sql_session *s);
 bool sql_session_in_transaction(const struct sql_session *s);
 

@@ -37,10 +37,11 @@ struct sql_session {
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
 	/* The dialect as of the login or the last SET. The client must know it before quoting a string. */
 	enum sql_dialect dialect;
-	bool driver_transactions; /* the global roost_driver_transactions as of its login */
-	bool runs_stored;         /* of a task or load job: its statements come from the catalog */
-	bool told_no_escapes;     /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */
-	char label[48];           /* of a task's step; else "" */
+	/* The global roost_driver_transactions as of the login, or NULL if it was undecided. */
+	const char *driver_transactions;
+	bool runs_stored;     /* of a task or load job: its statements come from the catalog */
+	bool told_no_escapes; /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */
+	char label[48];       /* of a task's step; else "" */
 	char told_db[META_NAME_MAX];
 	char query_id[33]; /* of the last query */
 	json_t *roles;     /* active ones, once SET ROLE said so; NULL: as after the login */
@@ -61,7 +62,9 @@ struct sql_session {
 	struct sql_txn txn;
 	int next_access;  /* enum sql_access, of SET TRANSACTION */
 	json_t *warnings; /* [{code, message}…] of the last statement, or NULL */
-	bool autocommitted; /* rows were changed outside a transaction since the last COMMIT or ROLLBACK */
+	/* The writes since the last COMMIT or ROLLBACK that committed at once, although the client expects a transaction. */
+	int64_t autocommitted;
+	bool autocommitting; /* The running statement is such a write. */
 	char temporary
 		[48]; /* begins the catalog names of its temporary tables; "": it has had none */
 	atomic_bool killed, killed_connection;

@@ -25,12 +25,13 @@ struct sql_txn_part { /* the result of one statement */
 };
 
 struct sql_txn {
-	bool open; /* by BEGIN, or by a driver's first statement */
+	bool open;
+	bool implicit; /* A driver's first write opened it, not BEGIN. */
 	bool read_only;
 	struct meta_read_view *view; /* NULL until a statement uses a table */
 	VEC(struct sql_txn_part) parts;
 	VEC(int64_t) read;  /* tables */
-	json_t *savepoints; /* [{name, parts}…], oldest first; may be NULL */
+	json_t *savepoints; /* [{name, parts, autocommitted}…], oldest first; may be NULL */
 	int64_t turn;       /* of its table locks; 0: it has none */
 };
 

@@ -154,7 +154,7 @@ static const struct var {
 	{ "roost_bucket_hedging", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_bucket_parallel_reads", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_disabled_rules", SQL_VAR_STRING, "", OBEYED },
-	{ "roost_driver_transactions", SQL_VAR_BOOL, "false", OBEYED },
+	{ "roost_driver_transactions", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_enable_result_cache", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_plan_seed", SQL_VAR_INT, "0",
 	  OBEYED }, /* not 0: plans are chosen by it instead of by cost */
@@ -233,14 +233,17 @@ static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope
 	const char *text = scope == SQL_SCOPE_SESSION ? map_get(s->variables, v->name) : NULL;
 	if (text)
 		return xstrdup(text);
-	if (scope == SQL_SCOPE_SESSION && strcmp(v->name, "roost_driver_transactions") == 0)
-		return xstrdup(s->driver_transactions ? "true" : "false");
+	const bool of_drivers = strcmp(v->name, "roost_driver_transactions") == 0;
+	if (of_drivers && scope == SQL_SCOPE_SESSION && s->driver_transactions)
+		return xstrdup(s->driver_transactions);
 	if (v->flags & READ_ONLY || !s->server->meta)
 		return xstrdup(v->value);
 	struct meta *m = s->server->meta;
 	meta_rdlock(m);
 	text = meta_variable(m, v->name);
-	char *copy = xstrdup(text ? text : v->value);
+	/* A new catalog stores that variable, so only one from an earlier release lacks it. */
+	const char *unset = of_drivers ? "undecided" : v->value;
+	char *copy = xstrdup(text ? text : unset);
 	meta_rdunlock(m);
 	return copy;
 }
@@ -515,7 +518,9 @@ static void note_dialect(struct sql_session *s)
 void sql_var_note_login(struct sql_session *s)
 {
 	autofree char *global = value_of(s, find("roost_driver_transactions"), SQL_SCOPE_GLOBAL);
-	s->driver_transactions = strcmp(global, "true") == 0;
+	s->driver_transactions = NULL;
+	if (strcmp(global, "undecided") != 0)
+		s->driver_transactions = strcmp(global, "true") == 0 ? "true" : "false";
 	note_dialect(s);
 }
 
@@ -538,8 +543,7 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 		               "init_connect is not supported; use SET GLOBAL for variables, and "
 		               "SET DEFAULT ROLE for roles");
 	bool obeyed = v->flags & OBEYED ||
-	              (strcmp(v->name, "autocommit") == 0 && scope == SQL_SCOPE_SESSION &&
-	               sql_session_bool(s, "roost_driver_transactions"));
+	              (strcmp(v->name, "autocommit") == 0 && scope == SQL_SCOPE_SESSION);
 	/* Obeying a stored global limit would truncate results after an upgrade. */
 	if (scope == SQL_SCOPE_GLOBAL && strcmp(v->name, "sql_select_limit") == 0)
 		obeyed = false;

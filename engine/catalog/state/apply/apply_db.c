@@ -132,6 +132,9 @@ int meta_apply_found(struct meta_state *s, const json_t *p, json_t **ret_result,
 	s->level = (int)level;
 	s->cluster_id = id;
 	meta_state_set_user(s, "root", "");
+	/* An older catalog may have clients that never commit, so its administrator decides. */
+	if (s->level >= META_LEVEL_21)
+		map_put(s->variables, "roost_driver_transactions", xstrdup("true"));
 	*ret_result = json_object();
 	return 0;
 }
