@@ -55,13 +55,16 @@
   {{ return(roost_schema(dbt.default__generate_schema_name(custom_schema_name, node), node)) }}
 {% endmacro %}
 
-{% macro roost_check_place() %}
+{% macro roost_check_settings() %}
   {% set catalog, schema = roost_place(this) %}
   {% set wanted = roost_catalog(config) %}
   {% set database = wanted != 'default_catalog' and model.resource_type == 'model' and config.get('database') %}
   {% if '.' not in this.schema and (catalog != wanted or (database and database != schema)) %}
     {% do exceptions.raise_compiler_error(this ~ " belongs in " ~ wanted ~ "." ~ (database or schema) ~ ", where ref() would not find it; "
       ~ "return roost_schema(NAME, node) from generate_schema_name, and give a snapshot a schema instead of a target_schema") %}
+  {% endif %}
+  {% if roost_is_iceberg(this) and config.get('grants') %}
+    {% do exceptions.raise_compiler_error("`grants` is not supported for the Iceberg table " ~ this ~ "; run GRANT once instead") %}
   {% endif %}
 {% endmacro %}
 
@@ -127,7 +130,7 @@
 
 {# == Materializations. The adapter's drop a model before they build it, and ignore `grants` and hooks outside the transaction. == #}
 {% macro roost_begin() %}
-  {% do roost_check_place() %}
+  {% do roost_check_settings() %}
   {% do run_hooks(pre_hooks, inside_transaction=false) %}
   {% do run_hooks(pre_hooks) %}
 {% endmacro %}
@@ -218,7 +221,7 @@
 
 {% materialization view, adapter='starrocks' %}
   {% set existing = load_cached_relation(this) %}
-  {% do roost_check_place() %}
+  {% do roost_check_settings() %}
   {% do run_hooks(pre_hooks, inside_transaction=false) %}
   {% set result = dbt.materialization_view_starrocks() if not existing or (existing.is_view and not should_full_refresh())
                   else roost_replace_by_view(existing) %}
@@ -258,7 +261,7 @@
 
 {# == Snapshots. The adapter's materialization predates most of their settings, and takes two commits. == #}
 {% materialization snapshot, adapter='starrocks' %}
-  {% do roost_check_place() %}
+  {% do roost_check_settings() %}
   {% if load_cached_relation(this) %}
     {% if roost_is_iceberg(this) %}{% do roost_check_replaceable(this) %}{% endif %}
     {% do roost_vacant('__dbt_tmp') %}

@@ -238,7 +238,8 @@ def test_a_project_in_two_catalogs(tmp_path, catalog):
             assert [stored(f"{catalog}.d.own_table"), stored(f"{other}.d.other_table"), stored("d.changed")] == [current] * 3
             assert [stored(f"{catalog}.d.own_keyed"), stored(f"{other}.d.other_keyed"), stored(f"{catalog}.d.late_key")] == [merged] * 3
             assert lake.sql("SELECT * FROM d.report") == ((sum(credit for _, credit in current),),)
-            assert stored(f"{catalog}.d.by_check", "dbt_valid_to IS NULL") == stored(f"{other}.d.elsewhere", "dbt_valid_to IS NULL") == current
+            for table in f"{catalog}.d.by_check", f"{other}.d.elsewhere":
+                assert stored(table, "dbt_valid_to IS NULL") == current
             assert stored(f"{catalog}.d.by_time", "dbt_valid_to = '9999-12-31'") == current
             assert stored(f"{catalog}.d.by_all", "dbt_valid_to = '9999-12-31' AND dbt_is_deleted = 'False'") == current
 
@@ -255,7 +256,8 @@ def test_a_project_in_two_catalogs(tmp_path, catalog):
         assert [name for name, in lake.sql("SHOW TABLES FROM glue.d") if "__dbt" in name] == []
         run_dbt(lake, tmp_path, "docs", "generate", "--no-compile")
         described = json.loads((tmp_path / "target/catalog.json").read_text())["nodes"]
-        assert [list(described[f"model.books.{name}"]["columns"]) for name in ("own_table", "other_table", "changed")] == [["id", "credit"]] * 3
+        for name in "own_table", "other_table", "changed":
+            assert list(described[f"model.books.{name}"]["columns"]) == ["id", "credit"]
 
 
 def test_what_the_macros_cannot_do_is_a_compilation_error(tmp_path):
@@ -263,6 +265,7 @@ def test_what_the_macros_cannot_do_is_a_compilation_error(tmp_path):
                                  "{{ roost_schema('d', node) if node.name != 'misplaced' else 'd' }}{% endmacro %}",
              "models/misplaced.sql": "{{ config(materialized='table', catalog='glue') }} select 1 as id",
              "models/placed.sql": "{{ config(materialized='table', catalog='glue') }} select 1 as id",
+             "models/granted.sql": "{{ config(materialized='table', catalog='glue', grants={'select': ['root']}) }} select 1 as id",
              "models/in_folder.sql": "{{ config(materialized='table', catalog='folder') }} select 2 as id",
              "models/batches.sql": "{{ config(materialized='incremental', incremental_strategy='microbatch', event_time='day', "
                                    "begin=modules.datetime.date.today().isoformat(), batch_size='year') }} select current_date() as day",
@@ -273,9 +276,9 @@ def test_what_the_macros_cannot_do_is_a_compilation_error(tmp_path):
         for statement in ("CREATE DATABASE IF NOT EXISTS d", "CREATE DATABASE IF NOT EXISTS folder.d", "CREATE TABLE d.moved (id INT)",
                           "CREATE TABLE folder.d.in_folder AS SELECT 1 AS id"):
             lake.sql(statement)
-        with pytest.raises(AssertionError, match="PASS=1 WARN=0 ERROR=4") as failure:
+        with pytest.raises(AssertionError, match="PASS=1 WARN=0 ERROR=5") as failure:
             run_dbt(lake, tmp_path, "build")
-        for reason in "ref() would not find it", "a folder catalog cannot drop", "would replace the whole table", "copy it with":
+        for reason in "would not find it", "a folder catalog cannot drop", "would replace the whole table", "copy it with", "run GRANT":
             assert reason in str(failure.value)
         assert lake.sql("SELECT * FROM folder.d.in_folder") == lake.sql("SELECT * FROM glue.d.placed") == ((1,),)
 

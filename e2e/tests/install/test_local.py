@@ -1,6 +1,5 @@
 """`roost local DIR`: the engine on one machine, as somebody who has just installed it uses it."""
 
-import contextlib
 import os
 import random
 import re
