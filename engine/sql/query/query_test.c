@@ -249,7 +249,7 @@ static void add_stage(struct buf *out, const json_t *row, json_t *stage)
 			               json_string_value(cell));
 	(void)buf_addf(out, "\n    %s\n   ", data_text(stage, "sql"));
 	add_fields(out, stage, " name place est_bytes reason sql tasks digest ");
-	(void)buf_addf(out, "\n    digest %.16s\n", data_text(stage, "digest"));
+	(void)buf_addc(out, '\n');
 	DATA_EACH(task, json_object_get(stage, "tasks")) {
 		add_inputs(out, task, described);
 		add_task(out, task);
