@@ -76,7 +76,7 @@ CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix
 LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
 LDFLAGS_ALL = -pie -Wl,-z,relro,-z,now,-z,noexecstack $(if $(SAN),-fsanitize=$(SAN) $(LLD)) \
 	-Wl,--as-needed $(LDFLAGS)
-LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lbrotlidec -lexpat -lrdkafka -ljose -lnghttp2 -lpq -lldap -llber -lseccomp \
+LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lbrotlidec -lexpat -lzip -lrdkafka -ljose -lnghttp2 -lpq -lldap -llber -lseccomp \
 	-lpthread -lm
 # The program finds the library beside itself or in build/; only tests know the absolute path, so that two builds of
 # the programs in two folders are the same bytes.
