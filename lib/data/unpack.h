@@ -9,10 +9,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/buf.h"
 #include "lib/base/err.h"
 #include "lib/base/mem.h"
+#include "lib/base/str.h"
 
-enum data_unpack { DATA_GZIP, DATA_DEFLATE, DATA_ZSTD, DATA_LZ4, DATA_BZIP2 };
+enum data_unpack {
+	DATA_GZIP,
+	DATA_DEFLATE,
+	DATA_ZSTD,
+	DATA_LZ4,
+	DATA_BZIP2,
+	DATA_RAW_DEFLATE /* only inside other formats */
+};
 
 /* By StarRocks' names, in any case: gzip, deflate, zstd, lz4_frame, bzip2 (also gz, zst, lz4, bz2). */
 bool data_unpack_kind_of(const char *name, enum data_unpack *ret);
@@ -30,5 +39,10 @@ int data_unpack_add(struct data_unpacker *u, const char *data, size_t len, struc
 int data_unpack_end(struct data_unpacker *u, struct err *err);
 
 DEFINE_CLEANUP(struct data_unpacker, data_unpack_free)
+
+/* For a block of less than 4 GiB. Appends its contents; false if it is damaged, or they exceed max bytes or overflow `out`. */
+bool data_unpack_block(enum data_unpack kind, struct str block, size_t max, struct buf *out);
+/* The same for a known size above 0, which the contents must have. If `to` is NULL, it only checks that. */
+bool data_unpack_exactly(enum data_unpack kind, struct str block, char *to, size_t bytes);
 
 #endif

@@ -52,7 +52,7 @@ static size_t pack(enum data_unpack kind, char *out, size_t n)
 		return ZSTD_compress(out, ROOM, text, n, 3);
 	case DATA_LZ4:
 		return LZ4F_compressFrame(out, ROOM, text, n, NULL);
-	case DATA_BZIP2:
+	default:
 		assert_int_equal(BZ2_bzBuffToBuffCompress(out, &len, text, (unsigned)n, 9, 0, 0),
 		                 BZ_OK);
 		return len;
@@ -117,6 +117,30 @@ static void what_is_not_whole_or_too_large_is_refused(void **state)
 	}
 }
 
+static void a_block_may_have_several_members(void **state)
+{
+	(void)state;
+	autofree char *packed = xmalloc((size_t)4 * TEXT), *plain = xmalloc((size_t)2 * TEXT);
+	for (int i = DATA_GZIP; i <= DATA_ZSTD; i++) {
+		const enum data_unpack kind = (enum data_unpack)i;
+		const size_t one = pack(kind, packed, TEXT), both = (size_t)2 * TEXT;
+		const struct str block = { packed, 2 * one }, cut = { packed, 2 * one - 1 };
+		_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
+		memcpy(packed + one, packed, one);
+		assert_true(data_unpack_block(kind, block, both, &out));
+		assert_true(data_unpack_exactly(kind, block, plain, both));
+		assert_int_equal(out.len, both);
+		assert_memory_equal(out.p + TEXT, text, TEXT);
+		assert_memory_equal(out.p, plain, both);
+		assert_true(data_unpack_exactly(kind, block, NULL, both));
+		assert_false(data_unpack_block(kind, block, both - 1, &out));
+		assert_false(data_unpack_block(kind, cut, both, &out));
+		assert_false(data_unpack_exactly(kind, cut, plain, both));
+		assert_false(data_unpack_exactly(kind, block, plain, both - 1));
+		assert_false(data_unpack_exactly(kind, block, NULL, both + 1));
+	}
+}
+
 static void names_are_starrocks_and_those_of_files(void **state)
 {
 	enum data_unpack kind = DATA_BZIP2;
@@ -135,6 +159,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_kind_comes_out_as_it_was),
 		cmocka_unit_test(what_is_not_whole_or_too_large_is_refused),
+		cmocka_unit_test(a_block_may_have_several_members),
 		cmocka_unit_test(names_are_starrocks_and_those_of_files),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);

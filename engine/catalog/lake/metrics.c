@@ -3,9 +3,10 @@
 #include <stdatomic.h>
 #include <zstd.h>
 
+#include "engine/common/formats/compact_write.h"
 #include "lib/base/vec.h"
 
-enum { COMPRESSED_FROM = 256, VARINT_MAX = 10 };
+enum { COMPRESSED_FROM = 256 };
 
 /* A column is a sequence of records. Each is a varint with the distance from the previous record's entry and the metric, and then a varint
  * with the count of NULLs or the length of the bound that follows. */
@@ -84,26 +85,18 @@ static struct draft *draft_of(struct lake_metrics *m, int64_t id, size_t *next)
 	return &m->drafts.v[at];
 }
 
-static char *put_varint(char *to, uint64_t n)
-{
-	for (; n > INT8_MAX; n >>= 7)
-		*to++ = (char)(n | 0x80);
-	*to++ = (char)n;
-	return to;
-}
-
 static void add_record(struct draft *d, size_t entry, enum lake_metric metric, struct avro_value v)
 {
 	const bool counts = metric == LAKE_METRIC_NULLS;
 	const struct str bound = counts ? (struct str){ "", 0 } : avro_text(v);
 	const int64_t number = counts ? avro_int(v, -1) : (int64_t)bound.len;
 	char *to = bound.p && number >= 0
-	                   ? buf_reserve(&d->records, (size_t)2 * VARINT_MAX + bound.len)
+	                   ? buf_reserve(&d->records, (size_t)2 * COMPACT_VARINT_MAX + bound.len)
 	                   : NULL;
 	if (!to)
 		return;
-	to = put_varint(to, (entry - d->entry) * LAKE_METRICS + metric);
-	to = put_varint(to, (uint64_t)number);
+	to = compact_store_varint(to, (entry - d->entry) * LAKE_METRICS + metric);
+	to = compact_store_varint(to, (uint64_t)number);
 	memcpy(to, bound.p, bound.len);
 	d->records.len = (size_t)(to - d->records.p) + bound.len;
 	d->entry = entry;

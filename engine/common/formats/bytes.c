@@ -3,13 +3,10 @@
 #include <errno.h>
 #include <limits.h>
 
-#define ZLIB_CONST
 #include <lz4.h>
 #include <snappy-c.h>
-#include <zlib.h>
-#include <zstd.h>
 
-enum { STEP = 64 * 1024, GZIP_HEAD = 16 };
+#include "lib/data/unpack.h"
 
 __int128 bytes_signed(struct str s, bool big_endian)
 {
@@ -25,36 +22,6 @@ void bytes_add_big_endian(struct buf *out, __int128 value, size_t n)
 {
 	while (n--)
 		(void)buf_addc(out, (char)(value >> 8 * n));
-}
-
-static bool unpack_zlib(struct str block, int window, size_t end, struct buf *out)
-{
-	z_stream z = { .next_in = (const Bytef *)block.p, .avail_in = (uInt)block.len };
-	int rc = inflateInit2(&z, window);
-	while (rc == Z_OK && out->len <= end && (z.next_out = (Bytef *)buf_reserve(out, STEP))) {
-		z.avail_out = STEP;
-		rc = inflate(&z, Z_NO_FLUSH);
-		out->len += STEP - z.avail_out;
-	}
-	(void)inflateEnd(&z);
-	return rc == Z_STREAM_END;
-}
-
-/* A frame need not tell its size. */
-static bool unpack_zstd(struct str block, size_t end, struct buf *out)
-{
-	ZSTD_DCtx *z = ZSTD_createDCtx();
-	ZSTD_inBuffer in = { block.p, block.len, 0 };
-	size_t missing = 1;
-	for (bool more = z; more && out->len <= end;) {
-		ZSTD_outBuffer to = { buf_reserve(out, STEP), STEP, 0 };
-		missing = to.dst ? ZSTD_decompressStream(z, &to, &in) : 1;
-		out->len += to.pos;
-		more = to.dst && !ZSTD_isError(missing) &&
-		       (in.pos < in.size || (missing && to.pos == STEP));
-	}
-	ZSTD_freeDCtx(z);
-	return missing == 0;
 }
 
 static bool unpack_snappy(struct str block, size_t most, struct buf *out)
@@ -80,13 +47,13 @@ static bool unpack(enum bytes_codec codec, struct str block, size_t most, struct
 {
 	switch (codec) {
 	case BYTES_DEFLATE:
-		return unpack_zlib(block, -MAX_WBITS, out->len + most, out);
+		return data_unpack_block(DATA_RAW_DEFLATE, block, most, out);
 	case BYTES_GZIP:
-		return unpack_zlib(block, MAX_WBITS + GZIP_HEAD, out->len + most, out);
+		return data_unpack_block(DATA_GZIP, block, most, out);
 	case BYTES_SNAPPY:
 		return unpack_snappy(block, most, out);
 	case BYTES_ZSTD:
-		return unpack_zstd(block, out->len + most, out);
+		return data_unpack_block(DATA_ZSTD, block, most, out);
 	case BYTES_LZ4:
 		return unpack_lz4(block, most, out);
 	default:

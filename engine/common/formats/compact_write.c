@@ -2,9 +2,8 @@
 
 void compact_add_varint(struct buf *out, uint64_t value)
 {
-	for (; value >= 0x80; value >>= 7)
-		(void)buf_addc(out, (char)(value | 0x80));
-	(void)buf_addc(out, (char)value);
+	char bytes[COMPACT_VARINT_MAX];
+	(void)buf_add(out, bytes, (size_t)(compact_store_varint(bytes, value) - bytes));
 }
 
 void compact_add_zigzag(struct buf *out, int64_t value)

@@ -11,6 +11,17 @@ struct compact_out { /* of one struct */
 	int last_id;
 };
 
+enum { COMPACT_VARINT_MAX = 10 };
+
+/* Writes a LEB128 varint, as Protocol Buffers has too, and returns its end. */
+static inline char *compact_store_varint(char *to, uint64_t value)
+{
+	for (; value >= 0x80; value >>= 7)
+		*to++ = (char)(value | 0x80);
+	*to++ = (char)value;
+	return to;
+}
+
 void compact_add_varint(struct buf *out, uint64_t value);
 void compact_add_zigzag(struct buf *out, int64_t value);
 void compact_add_text(struct buf *out, struct str text);

@@ -1,12 +1,11 @@
 /* Decompresses pages (Compression.md). A size that the input cannot have is refused before it is allocated. */
-#define ZLIB_CONST
 #include <brotli/decode.h>
 #include <lz4.h>
 #include <snappy-c.h>
-#include <zlib.h>
 #include <zstd.h>
 
 #include "engine/common/parquet/file_priv.h"
+#include "lib/data/unpack.h"
 
 /* Beyond this size and ratio, a claim that only decompression can check is first checked without keeping the output. */
 enum { TRUSTED_BYTES = 32 << 20, TRUSTED_RATIO = 32, TRIAL_BYTES = 128 << 10 };
@@ -35,41 +34,11 @@ static bool unzstd(struct str in, char *to, size_t bytes)
 	return ZSTD_decompressDCtx(z, to, bytes, in.p, in.len) == bytes;
 }
 
-static bool zstd_has_size(struct str in, size_t bytes)
-{
-	autofree char *scratch = xmalloc(TRIAL_BYTES);
-	ZSTD_DCtx *z = ZSTD_createDCtx();
-	ZSTD_inBuffer from = { in.p, in.len, 0 };
-	size_t total = 0;
-	for (bool more = z; more && total <= bytes;) {
-		ZSTD_outBuffer to = { scratch, TRIAL_BYTES, 0 };
-		more = !ZSTD_isError(ZSTD_decompressStream(z, &to, &from)) &&
-		       (to.pos || from.pos < from.size);
-		total += to.pos;
-	}
-	zstd_free(z);
-	return total == bytes;
-}
-
-/* to NULL: only checks the size. A page may have several members. */
+/* to NULL: only checks the size. Some writers use zlib's header. */
 static bool gunzip(struct str in, void *to, size_t bytes)
 {
-	enum { ANY_HEADER = 32 };
-	autofree Bytef *scratch = to ? NULL : xmalloc(TRIAL_BYTES);
-	z_stream z = { .next_in = (const Bytef *)in.p, .avail_in = (uInt)in.len };
-	int rc = inflateInit2(&z, MAX_WBITS + ANY_HEADER);
-	size_t total = 0;
-	while (rc == Z_OK && total <= bytes) {
-		z.next_out = to ? (Bytef *)to + total : scratch;
-		z.avail_out = to ? (uInt)(bytes - total) : TRIAL_BYTES;
-		total += z.avail_out;
-		rc = inflate(&z, Z_NO_FLUSH);
-		total -= z.avail_out;
-		if (rc == Z_STREAM_END && total < bytes)
-			rc = inflateReset(&z);
-	}
-	(void)inflateEnd(&z);
-	return rc == Z_STREAM_END && total == bytes;
+	return data_unpack_exactly(str_starts(in, "\x1f\x8b") ? DATA_GZIP : DATA_DEFLATE, in, to,
+	                           bytes);
 }
 
 /* to NULL: only checks the size. */
@@ -104,7 +73,7 @@ static bool is_plausible(enum parquet_codec codec, struct str in, size_t bytes)
 	case PARQUET_BROTLI:
 		return usual || unbrotli(in, NULL, bytes);
 	case PARQUET_ZSTD:
-		return usual || zstd_has_size(in, bytes);
+		return usual || data_unpack_exactly(DATA_ZSTD, in, NULL, bytes);
 	case PARQUET_LZ4_RAW:
 		return bytes <= in.len * LZ4_RATIO_MAX;
 	default:

@@ -290,6 +290,7 @@ duckdb_state duck_calls_register(duckdb_connection con)
 		{ "roost_conv", conv, TEXT, { TEXT, BIGINT, BIGINT } },
 		{ "roost_invalid", invalid, DUCKDB_TYPE_BOOLEAN, { TEXT, TEXT } },
 		{ "roost_crc32", crc_32, BIGINT, { TEXT } },
+		{ "roost_trino_crc32", crc_32, BIGINT, { DUCKDB_TYPE_BLOB } },
 	};
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));
 }

@@ -1,7 +1,6 @@
 /* Trino's functions of strings, bytes and URLs, where StarRocks' give other results. */
 #include <ctype.h>
 #include <openssl/evp.h>
-#include <zlib.h>
 
 #include "engine/common/formats/lines.h"
 #include "engine/common/types/java_text.h"
@@ -168,13 +167,6 @@ static bool characters_as_bytes(vectors v, idx_t at, vectors out)
 	return duck_put_buf(out, at, bytes);
 }
 
-static bool crc_32(vectors v, idx_t at, vectors out)
-{
-	const struct str bytes = duck_text_at(v, at);
-	DUCK_AT(int64_t, out, at) = (int64_t)crc32(0, (const Bytef *)bytes.p, (uInt)bytes.len);
-	return true;
-}
-
 static bool sha512(vectors v, idx_t at, vectors out)
 {
 	const struct str bytes = duck_text_at(v, at);
@@ -251,7 +243,6 @@ duckdb_state duck_trino_strings_register(duckdb_connection con)
 		{ "roost_trino_from_utf8", from_utf8, TEXT, { BYTES } },
 		{ "roost_trino_characters", bytes_as_characters, TEXT, { BYTES } },
 		{ "roost_trino_bytes", characters_as_bytes, BYTES, { TEXT } },
-		{ "roost_trino_crc32", crc_32, BIGINT, { BYTES } },
 		{ "roost_trino_sha512", sha512, BYTES, { BYTES } },
 		{ "roost_trino_url_part", url_part, TEXT, { TEXT, TEXT } },
 		{ "roost_trino_url_parameter", url_parameter, TEXT, { TEXT, TEXT } },

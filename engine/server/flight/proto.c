@@ -2,6 +2,8 @@
 
 #include <endian.h>
 
+#include "engine/common/formats/compact_write.h"
+
 enum { VARINT = 0, FIXED64 = 1, DELIMITED = 2, FIXED32 = 5 };
 
 static bool take(struct str *rest, uint64_t len, struct str *ret)
@@ -69,23 +71,16 @@ struct str flight_get(struct str message, unsigned number)
 	return bytes.p ? bytes : STR_LIT("");
 }
 
-static void put_varint(struct buf *out, uint64_t v)
-{
-	for (; v >= 0x80; v >>= 7)
-		(void)buf_addc(out, (char)(v | 0x80));
-	(void)buf_addc(out, (char)v);
-}
-
 void flight_put_int(struct buf *out, unsigned number, uint64_t value)
 {
-	put_varint(out, number << 3 | VARINT);
-	put_varint(out, value);
+	compact_add_varint(out, number << 3 | VARINT);
+	compact_add_varint(out, value);
 }
 
 void flight_put_length(struct buf *out, unsigned number, size_t len)
 {
-	put_varint(out, number << 3 | DELIMITED);
-	put_varint(out, len);
+	compact_add_varint(out, number << 3 | DELIMITED);
+	compact_add_varint(out, len);
 }
 
 void flight_put(struct buf *out, unsigned number, struct str bytes)
