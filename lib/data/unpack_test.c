@@ -57,7 +57,6 @@ static size_t pack(enum data_unpack kind, char *out, size_t n)
 		                 BZ_OK);
 		return len;
 	}
-	return 0;
 }
 
 static int take(void *arg, const char *data, size_t len, struct err *err)

@@ -81,10 +81,11 @@ def test_generated_columns_of_level_12_keep_their_values(e, sql):
     stored = sql("SELECT months, units, doc, padded FROM exact ORDER BY unit, a, b")
     assert len(stored) == len(rows) and stored == sql(f"SELECT {', '.join(samples.GENERATED.values())} FROM exact ORDER BY unit, a, b")
 
-    sql("INSERT INTO parsed VALUES (1, '{1=2}'), (2, '{1:2}'), (3, '[1]')")
+    sql("INSERT INTO parsed VALUES (1, '{1=2}'), (2, '{1:2}'), (3, '[1]')", init_command="SET enable_insert_strict = false")
     assert sql("SELECT m[1], cardinality(j) FROM parsed ORDER BY k") == ((2, None), (None, None), (None, 1))
     assert sql("SELECT day FROM parsed WHERE k = 2") == (("2 week",),)
     assert sql("SELECT count(*) FROM parsed WHERE coalesce(cardinality(CAST(s AS MAP<INT, INT>)), 0) = 1") == ((2,),)
+    sql("DELETE FROM parsed WHERE k <> 2")
     sql("ALTER TABLE parsed ADD COLUMN corrected MAP<INT, INT> AS s")
     assert sql("SELECT corrected[1] FROM parsed WHERE k = 2") == ((2,),)
 

@@ -172,12 +172,13 @@ static bool top(const char *key, const char *where, bool down, int limit, const 
 static void first_rows_are_found_by_their_key(void **state)
 {
 	(void)state;
-	/* Keys 0 to 399,999 and 1,000 NULLs, each with a text that does not compress. */
+	/* Keys 0 to 399,999 and 1,000 NULLs, each with a text that does not compress. Small inputs are not searched. */
 	_cleanup_json_ json_t *files = json_array();
 	for (int i = 0; i < 2; i++) {
 		autofree char *sql =
 			xasprintf("SELECT CASE WHEN range < 400000 THEN range END AS k, "
-		                  "md5(CAST(range AS VARCHAR)) AS v FROM range(%d, 401000, 2)",
+		                  "md5(CAST(range AS VARCHAR)) AS v, md5(v) AS padding "
+		                  "FROM range(%d, 401000, 2)",
 		                  i);
 		autofree char *path = duckdb_rowset(i ? "odd" : "even", sql);
 		json_array_append_new(files, json_string(path));
