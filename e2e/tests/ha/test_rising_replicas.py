@@ -43,6 +43,8 @@ def test_replicas_rise_with_the_bes():
         for name in tables:
             assert {len(nodes) for nodes in holders(e, name)} == {3 if name in rising else 1}, name
         assert holders(e, "orders") == holders(e, "lines")
+        e.sql("CREATE TABLE d.late (k INT) DISTRIBUTED BY HASH(k) BUCKETS 4 PROPERTIES ('colocate_with' = 'b')")
+        assert number(e, "late") == 1
         e.sql("ALTER TABLE d.staged REPLACE PARTITION (p) WITH TEMPORARY PARTITION (q)")
         e.wait("complete replicas", lambda: e.statistic()["UnhealthyTabletNum"] == 0)
         e.kill("be0")

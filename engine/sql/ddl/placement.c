@@ -83,22 +83,31 @@ static int check_group(const struct sql_placement *p, const struct meta_table *t
 	return 0;
 }
 
+static const struct meta_table *member_of(struct meta *m, const char *db, const char *group)
+{
+	size_t at = 0;
+	for (const struct meta_table *t; group && (t = meta_next_table(m, db, &at));)
+		if (data_is(t->properties, "colocate_with", group))
+			return t;
+	return NULL;
+}
+
+void sql_take_group_replicas(struct meta *m, const char *db, const char *group, int64_t *replicas)
+{
+	meta_rdlock(m);
+	const struct meta_table *t = member_of(m, db, group);
+	if (t)
+		*replicas = t->replication_num;
+	meta_rdunlock(m);
+}
+
 int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct cluster_node *nodes,
                       size_t n, json_t **ret, struct err *err)
 {
-	*ret = NULL;
-	int rc = 0;
 	meta_rdlock(m);
-	const struct meta_table *t;
-	size_t at = 0;
-	while (p->group && rc == 0 && !*ret && (t = meta_next_table(m, p->db, &at))) {
-		const char *group = data_get_str(t->properties, "colocate_with");
-		if (!group || strcmp(group, p->group) != 0)
-			continue;
-		rc = check_group(p, t, err);
-		if (rc == 0)
-			*ret = sql_places_of(t);
-	}
+	const struct meta_table *t = member_of(m, p->db, p->group);
+	const int rc = t ? check_group(p, t, err) : 0;
+	*ret = t && rc == 0 ? sql_places_of(t) : NULL;
 	meta_rdunlock(m);
 	if (rc == 0 && !*ret && (uint64_t)p->replicas > n)
 		return err_set(err, SQL_ERR(1064),

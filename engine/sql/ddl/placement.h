@@ -22,7 +22,10 @@ struct sql_placement {
 int sql_place_tablets(struct meta *m, const struct sql_placement *p, struct cluster_node *nodes,
                       size_t n, json_t **ret, struct err *err);
 
-/* Under the read lock: the same for an existing table. */
+/* Sets *replicas to the replication_num of the colocate group, unless the group is NULL or has no table. */
+void sql_take_group_replicas(struct meta *m, const char *db, const char *group, int64_t *replicas);
+
+/* Under the read lock: the node ids of an existing table. */
 json_t *sql_places_of(const struct meta_table *t);
 
 #endif

@@ -202,13 +202,8 @@ static int choose_replication(struct sql_session *s, const json_t *properties, c
 	int64_t want = sql_setting(s->server, SQL_DEFAULT_REPLICAS);
 	if (want > (int64_t)nodes->n)
 		want = (int64_t)nodes->n;
-	if (!text && nodes->live && want > most_replicas(nodes)) {
-		want = most_replicas(nodes);
-		sql_warn(s, 1105,
-		         "Table '%s' has replication_num %lld because only %zu of %zu backends are "
-		         "alive; raise it with ALTER TABLE",
-		         table, (long long)want, nodes->live, nodes->n);
-	}
+	if (!text && nodes->live && want > most_replicas(nodes))
+		want = most_replicas(nodes); /* It rises later (jobs/replication.h). */
 	if (want < 1)
 		want = 1;
 	if (text && (str_to_i64(str_of(text), &want) < 0 || want < 1 || want > META_REPLICAS_MAX))
@@ -289,6 +284,9 @@ int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *
 	                                      &replicas, err)
 	                 : 0;
 	json_object_set_new(definition, "replication_num", json_integer(replicas));
+	if (json_object_get(properties, "replication_num")) /* A chosen number does not rise. */
+		json_object_set(json_object_get(definition, "properties"), "replication_num",
+		                json_object_get(properties, "replication_num"));
 	return rc < 0 ? rc : place(s, definition, err);
 }
 
@@ -335,6 +333,9 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		rc = choose_replication(s, c->properties, st->name, &nodes, &replication, err);
 	if (rc < 0)
 		return rc;
+	if (!bucket && !json_object_get(c->properties, "replication_num"))
+		sql_take_group_replicas(s->server->meta, db,
+		                        data_get_str(c->properties, "colocate_with"), &replication);
 	size_t n = nodes.live > (size_t)replication ? nodes.live : (size_t)replication;
 	if (!buckets)
 		buckets = bucket ? shared_data_buckets(c) : (int64_t)MIN(n, BUCKETS_DEFAULT_MAX);
