@@ -61,7 +61,7 @@ GROUPS = {
     "down": Group("e2e/cluster/", "e2e", {"harness": "cluster_down"}),
 }
 # Further variants of features that `make test` covers: patterns for the start of a test's name after `test_`, by group and file.
-RECENT = f"({PREVIOUS_LEVEL}|21)"  # the formats of the last minor release and of this one
+RECENT = f"(18|{PREVIOUS_LEVEL}|21)"  # the newest formats; 18 has the newest samples of the operator and the scaler
 VARIANTS = {
     "operator": {
         "autoscaling/keda": "operator_follows_keda the_operator_yields a_manifest_that_ends cns_start_but a_warehouse_has "
