@@ -179,6 +179,30 @@ def test_an_invalid_value_fails_the_load(engine, headers, column, day, net):
     assert rows(engine, f"k, {column} IS NULL") == [(1, 0), (1, 0), (2, 1)]
 
 
+@pytest.mark.parametrize("form", ["csv", "parquet"])
+@pytest.mark.parametrize("expression", ["-1 * x", "coalesce(CAST(x AS DECIMAL(9, 2)), 0)"])
+def test_a_conversion_in_an_expression_is_strict(engine, tmp_path, form, expression):
+    create(engine, "net DECIMAL(9, 2)")
+    body = "1\t2.50\n2\t\n3\t1,234.50\n"
+    if form == "parquet":
+        duckdb.execute(f"COPY (FROM (VALUES (1, '2.50'), (2, ''), (3, '1,234.50')) v(k, x)) TO '{tmp_path}/f.parquet'")
+        body = (tmp_path / "f.parquet").read_bytes()
+    headers = {"format": form, "columns": f"k, x, net = {expression}"}
+    message = engine.stream_load("d", "t", body, max_filter_ratio="1", **headers)["Message"]
+    assert all(words in message for words in ("column net", "'1,234.50'", "roost load", "(row 3)")) and rows(engine) == []
+    for more, loaded in (({"strict_mode": "true", "max_filter_ratio": "1"}, 2), ({"where": "k < 3"}, 2), ({"strict_mode": "false"}, 3),
+                         ({"columns": f"k, x, net = if(k < 3, {expression}, 0)"}, 3), ({"columns": f"k, x, net = TRY({expression})"}, 3)):
+        assert load(engine, body, **headers | more)["NumberLoadedRows"] == loaded
+
+
+@pytest.mark.parametrize("headers", [{}, {"partial_update": "true", "columns": "k, s"}])
+def test_a_conversion_in_a_generated_column_is_strict(engine, headers):
+    create(engine, "s STRING, n INT AS CAST(s AS INT)", "PRIMARY KEY (k)")
+    assert engine.stream_load("d", "t", "1\t7\n2\tseven\n", **headers)["Status"] == "Fail" and rows(engine) == []
+    load(engine, "1\t7\n2\tseven\n", strict_mode="false", **headers)
+    assert rows(engine, "n") == [(7,), (None,)]
+
+
 def test_an_empty_field_is_no_invalid_value(engine):
     create(engine, "day DATE, net DECIMAL(9, 2), a ARRAY<INT>, s STRING")
     load(engine, "1\t\t \t\t\n")

@@ -5,6 +5,7 @@ import decimal
 import itertools
 import json
 import pathlib
+import re
 import signal
 import subprocess
 import tempfile
@@ -110,13 +111,14 @@ def test_json_changes_and_bad_messages(engine, kafka):
     assert "was dropped" in job.reaches("CANCELLED")
 
 
-def test_a_job_pauses_before_an_invalid_value(engine, kafka):
+@pytest.mark.parametrize("clauses", ["", "COLUMNS (k, v, x, n = x + 1)"])
+def test_a_job_pauses_before_an_invalid_value(engine, kafka, clauses):
     job = Job(engine, kafka, partitions=2)
     job.send("1\ta\t0", "2\tb\t1.234,50", "3\tc\t0")
     job.send(*numbered(4, 5), partition=1)
-    job.create(max_error_number=100, desired_concurrent_number=1)
+    job.create(clauses, max_error_number=100, desired_concurrent_number=1)
     for _ in range(2):
-        assert "partition 0, offset 1: column n" in job.reaches("PAUSED")
+        assert re.match("partition 0, offset 1: .*column n", job.reaches("PAUSED"))
         assert engine.sql(f"SELECT k FROM {job.name} WHERE k < 4") == ((1,),)
         job.do("RESUME")
     job.skip(1)

@@ -38,7 +38,8 @@
  *       (lines), trim_space, strict (a value that does not convert: true filters the row, false stores NULL, and without it the
  *       load fails), errors_left (a further error row fails the load; in Kafka messages, load.bad is then {partition, offset, error}),
  *       max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
- *       over the fields}), jsonpaths:["$.a"…] beside columns,
+ *       over the fields}), checked (those of them that replace a
+ *       failed conversion with a call of roost_load_invalid(); they apply unless strict is false), jsonpaths:["$.a"…] beside columns,
  *       overflow_checks (if present, a number beyond its DECIMAL column filters the row; see overflow.h),
  *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),
  *       zone (a name or seconds east of UTC), keys:[column…] (rows stay in order), merge_condition, files:[{shown, values}…] (the name

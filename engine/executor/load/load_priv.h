@@ -95,6 +95,9 @@ struct duck_load {
 	VEC(struct duck_load_error) errors; /* the first ones, by row */
 	struct duck_load_error invalid; /* The first value that fails the load; row 0 if none. */
 	VEC(struct duck_load_deferred) deferred;
+	struct map
+		*failed; /* The failures in expressions whose rows are not scanned yet, or NULL. */
+	atomic_bool has_failed; /* That map has entries. */
 	VEC(struct duck_load_origin) origins;
 	struct duck_id_span generated_ids, explicit_ids; /* for meta_check_ids() */
 	struct err failure;
@@ -106,9 +109,10 @@ struct duck_load_batch {
 	const json_t *path_values;                             /* of their file */
 	int64_t rows[XCHG_BLOCK_ROWS], lines[XCHG_BLOCK_ROWS]; /* counted from 1 */
 	struct str records[XCHG_BLOCK_ROWS];
-	duckdb_data_chunk chunk; /* instead of records */
-	struct str *values;      /* of the current row, by field */
-	struct buf *scratch;     /* by field */
+	duckdb_data_chunk
+		chunk;       /* instead of records; lines then has the inner query's row numbers */
+	struct str *values;  /* of the current row, by field */
+	struct buf *scratch; /* by field */
 };
 
 /* load_text.c. A batch is empty at the end. */
@@ -142,6 +146,12 @@ int duck_load_expression(const struct duck_load *l, const json_t *tree, struct b
 /* load_scan.c: makes a view available as roost_load(token). */
 void duck_load_publish(struct duck_load_view *v);
 void duck_load_withdraw(struct duck_load_view *v);
+struct duck_load_view *duck_load_find_view(struct str token); /* or NULL */
+
+/* load_check.c */
+duckdb_state duck_load_check_register(duckdb_connection con);
+/* While l->has_failed: why a column's expression failed in a row of the inner query, malloc'd; or NULL. */
+char *duck_load_take_failure(struct duck_load *l, int64_t row, size_t column);
 
 /* load_invalid.c. Appends a BIGINT expression with a bit for each conjunct of `where` that excludes a deferred row. */
 int duck_load_add_exclusions(struct duck_load *l, const json_t *where, struct buf *sql,

@@ -169,6 +169,13 @@ static json_t *hiding_names(const json_t *fields)
 	return names;
 }
 
+/* The expressions that report their failed conversions (load_check.c), or NULL. */
+static json_t *checked_expressions(const struct duck_load *l)
+{
+	return l->on_invalid == DUCK_INVALID_IS_NULL ? NULL
+	                                             : json_object_get(l->options, "checked");
+}
+
 static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struct err *err)
 {
 	const json_t *values =
@@ -178,7 +185,9 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 	_cleanup_json_ json_t *names = hiding_names(fields);
 	const struct exec_file file = { .fields = fields, .stored = names };
 	release_holder(l->query);
-	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
+	(void)buf_addf(sql, "(SELECT %s AS " DUCK_LOAD_ROW,
+	               json_object_size(checked_expressions(l)) ? "row_number() OVER ()"
+	                                                        : "0::BIGINT");
 	for (size_t i = 0; i < l->fields.n; i++) {
 		const char *constant =
 			json_string_value(json_object_get(values, l->fields.v[i].name));
@@ -203,9 +212,8 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 	return 0;
 }
 
-static const json_t *expression_of(const struct duck_load *l, const char *column)
+static const json_t *expression_in(json_t *all, const char *column)
 {
-	json_t *all = json_object_get(l->options, "expressions");
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
 		if (strcasecmp(json_object_iter_key(at), column) == 0)
 			return json_object_iter_value(at);
@@ -217,7 +225,9 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 	(void)buf_adds(sql, "SELECT ");
 	for (size_t i = 0; i < l->table.n; i++) {
 		struct duck_load_column *c = &l->table.columns[i];
-		const json_t *tree = expression_of(l, c->name);
+		const json_t *tree = expression_in(checked_expressions(l), c->name);
+		tree = tree ? tree
+		            : expression_in(json_object_get(l->options, "expressions"), c->name);
 		if (tree) {
 			if (duck_load_expression(l, tree, sql, err) < 0)
 				return err_wrap(err, "columns: %s", c->name);
@@ -234,7 +244,8 @@ static int add_values(struct duck_load *l, struct buf *sql, struct err *err)
 			c->encoding = DUCK_TEXT;
 		c->field = tree || c->field != DUCK_NO_FIELD ? i : DUCK_NO_FIELD;
 	}
-	(void)buf_adds(sql, DUCK_LOAD_ROW " FROM ");
+	(void)buf_addf(sql, DUCK_LOAD_ROW " FROM (SELECT '%s' AS __roost_load, * FROM ",
+	               l->table.token);
 	return 0;
 }
 
@@ -305,7 +316,10 @@ static int prepare_file(struct duck_load *l, size_t file, struct err *err)
 	(void)buf_adds(&values, buf_cstr(&q->values));
 	if (!l->columnar)
 		(void)buf_addf(&values, "roost_load('%s')", l->strings.token);
-	if ((l->columnar && add_file(l, file, &values, err) < 0) || prepare(q, &values, err) < 0)
+	if (l->columnar && add_file(l, file, &values, err) < 0)
+		return err->code;
+	(void)buf_adds(&values, ") __roost");
+	if (prepare(q, &values, err) < 0)
 		return err->code;
 	(void)buf_adds(&sql, "SELECT ");
 	for (size_t i = 0; i < l->table.n; i++)
@@ -383,6 +397,7 @@ int duck_load_query_next(struct duck_load *l, struct duck_load_batch *b, struct 
 		memcpy(b->rows,
 		       duckdb_vector_get_data(duckdb_data_chunk_get_vector(b->chunk, l->table.n)),
 		       b->n * sizeof(*b->rows));
+	memcpy(b->lines, b->rows, b->n * sizeof(*b->rows));
 	for (size_t i = 0; l->columnar && i < b->n; i++)
 		b->rows[i] = l->rows_before + ++l->total;
 	(void)pthread_mutex_unlock(&q->lock);

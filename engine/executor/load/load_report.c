@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/executor/load/load_priv.h"
+#include "lib/base/map.h"
 #include "lib/data/json.h"
 
 enum { ERRORS_MAX = 1000, EXCERPT_MAX = 200 };
@@ -59,6 +60,9 @@ void duck_load_report_clear(struct duck_load *l)
 	for (size_t i = 0; i < l->deferred.n; i++)
 		free(l->deferred.v[i].message);
 	vec_free(&l->deferred);
+	if (l->failed)
+		map_free(TAKE_PTR(l->failed));
+	l->has_failed = false;
 	free(l->invalid.message);
 	l->invalid = (struct duck_load_error){ 0 };
 	for (size_t i = 0; i < l->table.n; i++) {

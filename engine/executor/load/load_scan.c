@@ -13,6 +13,8 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
+#define SPELLINGS "; for spellings such as 1.234,50 or 31/01/2026, use roost load"
+
 enum { BYTES_PER_THREAD = 1024 * 1024 };
 
 static struct {
@@ -37,7 +39,7 @@ void duck_load_withdraw(struct duck_load_view *v)
 	(void)pthread_mutex_unlock(&registry.lock);
 }
 
-static struct duck_load_view *find_view(struct str token)
+struct duck_load_view *duck_load_find_view(struct str token)
 {
 	struct duck_load_view *found = NULL;
 	(void)pthread_mutex_lock(&registry.lock);
@@ -82,6 +84,7 @@ struct scanner { /* one for each thread */
 	struct duck_conversion conversion;
 	struct duck_slot *slots;
 	int64_t row, rejected_row; /* the current one; the last error row */
+	int64_t query_row; /* The current row's number in the inner query, or 0 without one. */
 	bool deletes;
 	VEC(struct loss) losses; /* reported only if the row is loaded */
 	struct duck_load_deferred
@@ -178,22 +181,20 @@ static char *describe_invalid(const struct duck_load_column *c, struct str value
 		return xasprintf("column %s: the value overflows its DECIMAL type: '%s'", c->name,
 		                 text);
 	const bool has_spellings = c->target.width || c->target.wide_precision;
-	return xasprintf(
-		"column %s: a value does not fit the type of its column: '%s'%s", c->name, text,
-		has_spellings ? "; for spellings such as 1.234,50 or 31/01/2026, use roost load"
-			      : "");
+	return xasprintf("column %s: a value does not fit the type of its column: '%s'%s", c->name,
+	                 text, has_spellings ? SPELLINGS : "");
 }
 
-/* Returns true if the row goes on to WHERE, which may exclude it. */
-static bool refuse(struct scanner *s, const struct duck_load_column *c, struct str value,
-                   bool overflows)
+/* Takes the message over. Returns true if the row goes on to WHERE, which may exclude it. */
+static bool refuse(struct scanner *s, const struct duck_load_column *c, char *message)
 {
 	struct duck_load *l = s->view->load;
+	autofree char *own = message;
 	if (c->key && is_old_half(l, s->row))
-		return reject(s, c, "", value);
+		return reject(s, c, "", STR_LIT(""));
 	s->invalid.readers |= c->readers;
 	if (!s->invalid.message)
-		s->invalid.message = describe_invalid(c, value, overflows);
+		s->invalid.message = TAKE_PTR(own);
 	if (l->defers && s->view == &l->table)
 		return true;
 	s->rejected_row = s->row;
@@ -249,7 +250,7 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 		              "\"auto_detect_types\" = \"false\": ",
 		              text);
 	if (is_refused(s->view->load, outcome.fit, text))
-		return refuse(s, c, text, outcome.decimal_overflow);
+		return refuse(s, c, describe_invalid(c, text, outcome.decimal_overflow));
 	if (outcome.decimal_overflow && json_object_get(s->view->load->options, "overflow_checks"))
 		return reject(s, c, ": the value overflows its DECIMAL type: ", text);
 	if (is_null && c->required)
@@ -272,6 +273,21 @@ static void reuse_slots(const struct scanner *s, size_t n, idx_t at)
 {
 	for (size_t i = 0; i < n; i++)
 		duck_load_set_valid(&s->view->columns[i].target, s->slots[i].vector, at, true);
+}
+
+/* Returns false if a conversion in one of the row's expressions filters it. */
+static bool check_expressions(struct scanner *s)
+{
+	bool goes_on = true;
+	for (size_t i = 0; i < s->view->n; i++) {
+		const struct duck_load_column *c = &s->view->columns[i];
+		autofree char *why = duck_load_take_failure(s->view->load, s->query_row, i);
+		if (why && goes_on && (c->key || !s->deletes || i == s->view->op))
+			goes_on = refuse(s, c, xasprintf("%s" SPELLINGS, why));
+	}
+	if (!goes_on)
+		free(TAKE_PTR(s->invalid.message));
+	return goes_on;
 }
 
 /* Returns the number by which the converted row is known to roost_load_where(). */
@@ -297,6 +313,8 @@ static bool convert_row(struct scanner *s, idx_t at)
 	s->losses.n = 0;
 	s->invalid.readers = 0;
 	if (v->op < v->n && !read_op(s, &v->columns[v->op]))
+		return false;
+	if (s->query_row && v->load->has_failed && !check_expressions(s))
 		return false;
 	for (size_t i = 0; i < v->n; i++) {
 		struct duck_load_column *c = &v->columns[i];
@@ -350,7 +368,7 @@ static void bind(duckdb_bind_info info)
 {
 	duckdb_value parameter = duckdb_bind_get_parameter(info, 0);
 	char *token = duckdb_is_null_value(parameter) ? NULL : duckdb_get_varchar(parameter);
-	struct duck_load_view *v = find_view(str_of(token));
+	struct duck_load_view *v = duck_load_find_view(str_of(token));
 	duckdb_free(token);
 	duckdb_destroy_value(&parameter);
 	if (!v) {
@@ -437,6 +455,7 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 		                                   &s->batch, &err);
 		for (size_t i = 0; rc == 0 && i < s->batch.n; i++) {
 			s->row = s->batch.rows[i];
+			s->query_row = query ? s->batch.lines[i] : 0;
 			if (query)
 				duck_load_query_row(l, &s->batch, i);
 			if (query || duck_load_text_row(l, &s->batch, i))
@@ -466,7 +485,7 @@ static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_
 	int64_t unselected = 0;
 	if (!n)
 		return;
-	struct duck_load_view *v = find_view(
+	struct duck_load_view *v = duck_load_find_view(
 		(struct str){ duckdb_string_t_data(token), duckdb_string_t_length(*token) });
 	if (!v) {
 		duckdb_scalar_function_set_error(info, "unknown load");
@@ -523,6 +542,8 @@ duckdb_state duck_load_register(duckdb_connection con)
 	duckdb_state state = duckdb_register_table_function(con, table);
 	if (state == DuckDBSuccess)
 		state = duckdb_register_scalar_function(con, where);
+	if (state == DuckDBSuccess)
+		state = duck_load_check_register(con);
 	duckdb_destroy_scalar_function(&where);
 	duckdb_destroy_table_function(&table);
 	duckdb_destroy_logical_type(&text);

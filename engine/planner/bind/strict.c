@@ -212,6 +212,7 @@ struct naming {
 	json_t *targets;
 	const char *found;
 	bool shows_values;
+	bool reads_fields; /* The query is an expression over the fields of a load. */
 };
 
 static int note_relation(void *naming, json_t *node, struct err *err)
@@ -318,14 +319,29 @@ static json_t *message_of(const struct naming *n, const json_t *check)
 	                 arguments);
 }
 
+/* A load decides about the row itself (executor/load/load_check.c), and takes a blank field for NULL. */
+static json_t *report_to_load(const struct naming *n, const json_t *check, json_t *message)
+{
+	autofree char *key = key_of(check);
+	json_t *unless_blank = sql_macro("(text, x) -> CASE WHEN trim(x) <> '' THEN text END",
+	                                 json_pack("[o,o]", message, ast_arg(check, OPERAND)));
+	return ast_new_function(
+		"roost_load_invalid",
+		json_pack("[o,o,o,o]", unless_blank, ast_new_column("__roost", "__roost_load"),
+	                  ast_new_column("__roost", "__roost_row"),
+	                  ast_new_string(data_str(json_object_get(n->targets, key)).p)));
+}
+
 static int expand(void *naming, json_t *node, struct err *err)
 {
 	(void)err;
 	if (!bind_is_check(node))
 		return 0;
-	json_t *message = ast_new_case(ast_arg(node, FAILED), message_of(naming, node),
-	                               ast_new_null()),
-	       *raised = ast_new_call2("roost_invalid", message, ast_new_string("")),
+	const struct naming *n = naming;
+	json_t *message = ast_new_case(ast_arg(node, FAILED), message_of(n, node), ast_new_null()),
+	       *raised = n->reads_fields
+	                         ? report_to_load(n, node, message)
+	                         : ast_new_call2("roost_invalid", message, ast_new_string("")),
 	       *result = ast_arg(node, RESULT);
 	/* A scalar is tested only where it is NULL, so valid values cost next to nothing. */
 	plan_become(node, data_get_bool(node, "nested", false)
@@ -346,6 +362,7 @@ static void finish_checks(struct plan_query *q, const struct bind_catalog *catal
 	_cleanup_json_ json_t *queries = json_object(), *ctes = json_object(),
 			      *visited = json_object(), *named = json_object();
 	struct naming n = { q, queries, ctes, visited, named, .shows_values = shows_values };
+	n.reads_fields = catalog->is_row && catalog->shows_values && targets;
 	(void)ast_walk(q->node, note_relation, &n, NULL);
 	DATA_EACH(name, targets) {
 		n.found = json_string_value(name);

@@ -183,16 +183,18 @@ void front_load_begin(void *arg, struct http_req *r)
 		             json_pack("{s:i, s:s, s:s, s:s}", "v", RPC_VERSION, "outcome",
 		                       "label_exists", "label", b.label, "existing", b.existing));
 	else
-		front_answer(
-			r, 200,
-			json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O*, s:O*, s:O*, s:O*, s:b}",
-		                  "v", RPC_VERSION, "txn", (json_int_t)b.txn, "label", b.label,
-		                  "query", b.query, "columns", b.columns, "output", b.output,
-		                  "expressions", json_object_get(answer, "expressions"), "where",
-		                  json_object_get(answer, "where"), "zone",
-		                  json_object_get(answer, "zone"), "overflow_checks",
-		                  json_object_get(answer, "overflow_checks"), "updates",
-		                  f->config.update != NULL));
+		front_answer(r, 200,
+		             json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O*, s:O*, s:O*, s:O*, "
+		                       "s:O*, s:O*, s:b}",
+		                       "v", RPC_VERSION, "txn", (json_int_t)b.txn, "label", b.label,
+		                       "query", b.query, "columns", b.columns, "output", b.output,
+		                       "expressions", json_object_get(answer, "expressions"),
+		                       "where", json_object_get(answer, "where"), "zone",
+		                       json_object_get(answer, "zone"), "overflow_checks",
+		                       json_object_get(answer, "overflow_checks"), "strict_checks",
+		                       json_object_get(answer, "strict_checks"), "checked",
+		                       json_object_get(answer, "checked"), "updates",
+		                       f->config.update != NULL));
 }
 
 /* A refusal is for good; only a disk's failure may go better the next time. */

@@ -10,6 +10,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/write/writer_zones.h"
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 static json_t *columns_of(struct meta *m, const json_t *request)
 {
@@ -239,6 +240,53 @@ static void set_modes(struct sql_query_context *cx, const char *given)
 	cx->modes &= SQL_MODE_ERROR_IF_OVERFLOW;
 }
 
+static bool has_generated_columns(struct meta *m, const json_t *request)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t =
+		meta_table(m, data_text(request, "db"), data_text(request, "table"));
+	for (size_t i = 0; t && i < t->n_columns; i++)
+		if (t->columns[i].generated)
+			return true;
+	return false;
+}
+
+/* A worker applies strict_checks instead of overflow_checks unless strict_mode is false. */
+static int add_generated_checks(struct sql_query_context cx, json_t *columns, json_t *answer,
+                                struct err *err)
+{
+	json_t *checks = NULL;
+	if (cx.modes && sql_overflow_checks(&cx, columns, &checks, err) < 0)
+		return err->code;
+	(void)json_object_set_new(answer, "overflow_checks", TAKE_PTR(checks));
+	cx.modes |= SQL_MODE_STRICT;
+	if (sql_overflow_checks(&cx, columns, &checks, err) < 0)
+		return err->code;
+	(void)json_object_set_new(answer, "strict_checks", checks);
+	return 0;
+}
+
+/* Adds the expression as it is and, if a conversion in it can fail, with checks. The worker chooses by strict_mode. */
+static int add_expression(struct sql_query_context cx, json_t *fields, const json_t *columns,
+                          const json_t *given, json_t *answer, struct err *err)
+{
+	const char *name = data_text(given, "name"), *sql = data_text(given, "sql");
+	const json_t *target = column_named(columns, name);
+	_cleanup_json_ json_t *lenient = NULL, *checked = NULL;
+	if (sql_expression_of_row(&cx, fields, sql, target, &lenient, err) < 0)
+		return err->code;
+	json_object_set(json_object_get(answer, "expressions"), name, lenient);
+	if (!target || json_object_get(target, "generated"))
+		return 0;
+	cx.modes |= SQL_MODE_STRICT;
+	if (sql_expression_of_row(&cx, fields, sql, target, &checked, err) < 0)
+		return err->code;
+	if (!json_equal(lenient, checked))
+		json_object_set(data_member(answer, "checked", JSON_OBJECT), name, checked);
+	return 0;
+}
+
 int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answer, struct err *err)
 {
 	struct sql_query_context cx = { .server = server,
@@ -250,30 +298,25 @@ int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answ
 	    sql_note_writer_zone(server->meta, cx.db, data_text(request, "table"), cx.zone, err) <
 	            0)
 		return err->code;
-	json_t *trees = json_object(), *tree = NULL;
-	json_object_set_new(answer, "expressions", trees);
+	json_t *tree = NULL;
+	json_object_set_new(answer, "expressions", json_object());
 	json_object_set_new(answer, "zone", sql_external_zone(&cx));
 	set_modes(&cx, data_get_str(request, "sql_mode"));
 	json_object_set_new(answer, "replaces", json_true());
-	if (!json_array_size(expressions) && !where && !cx.modes && !data_get(request, "types"))
+	if (!json_array_size(expressions) && !where && !cx.modes && !data_get(request, "types") &&
+	    !has_generated_columns(server->meta, request))
 		return 0;
 	_cleanup_json_ json_t *columns = columns_of(server->meta, request);
 	_cleanup_json_ json_t *fields = fields_of(json_object_get(request, "columns"), columns);
 	if (data_get(request, "types"))
 		json_object_set_new(answer, "field_types",
 		                    type_fields(&cx, request, columns, fields));
-	json_t *checks = NULL;
-	if (cx.modes && sql_overflow_checks(&cx, columns, &checks, err) < 0)
+	if (add_generated_checks(cx, columns, answer, err) < 0)
 		return err->code;
-	(void)json_object_set_new(answer, "overflow_checks", checks);
 	cx.modes |= SQL_MODE_DOUBLE_EXPONENTS; /* existing jobs must keep their values */
-	DATA_EACH(one, expressions) {
-		const json_t *target = column_named(columns, data_text(one, "name"));
-		if (sql_expression_of_row(&cx, fields, data_text(one, "sql"), target, &tree, err) <
-		    0)
+	DATA_EACH(one, expressions)
+		if (add_expression(cx, fields, columns, one, answer, err) < 0)
 			return err_wrap(err, "columns: %.100s", data_text(one, "name"));
-		json_object_set_new(trees, data_text(one, "name"), tree);
-	}
 	if (!where)
 		return 0;
 	if (sql_expression_of_row(&cx, columns, where, NULL, &tree, err) < 0)

@@ -222,6 +222,7 @@ struct completion { /* the query that completes the loaded rows */
 	int64_t schema;   /* with which the transaction began; the loaded rows are read by name */
 	int64_t first_id; /* of the last attempt, if the load omits an AUTO_INCREMENT column */
 	bool prepared;
+	bool strict; /* A prepared load is not, because it must commit. */
 	char *db, *table;
 	struct buf query;
 };
@@ -368,6 +369,7 @@ static int complete(struct sql_server *server, const json_t *message, const json
 		.schema = data_get_int(txn, "schema", 0),
 		.prepared = json_object_get(txn, "prepared") != NULL
 	};
+	c.strict = !c.prepared && data_get_bool(message, "update.strict", false);
 	const struct sql_source sources[] = {
 		{ SQL_LOADED, data_get_int(txn, "table", 0), loaded_table, &c.loaded }, { 0 }
 	};
@@ -392,6 +394,7 @@ static int complete(struct sql_server *server, const json_t *message, const json
 		return err->code;
 	if (data_get_bool(message, "update.error_if_overflow", false))
 		cx.modes = SQL_MODE_ERROR_IF_OVERFLOW;
+	cx.modes |= c.strict ? SQL_MODE_STRICT : 0;
 	meta_txn_assist(server->meta, insert.txn, true);
 	int rc = sql_query_insert(&cx, &insert, &rows, err);
 	meta_txn_assist(server->meta, insert.txn, false);

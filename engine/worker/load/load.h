@@ -89,8 +89,8 @@ bool node_load_credentials(struct node_load *l,
 enum node_load_status node_load_begin(struct node_load *l);
 /* load_columns.c: applies the headers to columns, output and expressions, once. */
 int node_load_shape(struct node_load *l);
-/* After that: applies ERROR_IF_OVERFLOW if the FE has sent checks (common/exec/overflow.h). */
-void node_load_check_overflow(struct node_load *l, json_t *checks);
+/* After that: applies the checks of generated columns in the FE's plan (common/exec/overflow.h). */
+void node_load_check_generated(struct node_load *l, const json_t *plan);
 /* The rest of the transaction: write, commit or abort. */
 enum node_load_status node_load_run(struct node_load *l);
 /* Some of its rows: a slice, or the next bytes of a body that is packed or was not cut. */

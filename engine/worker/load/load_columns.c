@@ -213,8 +213,13 @@ int node_load_shape(struct node_load *l)
 	return l->spec.partitions ? choose_partitions(l) : 0;
 }
 
-void node_load_check_overflow(struct node_load *l, json_t *checks)
+void node_load_check_generated(struct node_load *l, const json_t *plan)
 {
+	json_t *checks = json_object_get(plan, "overflow_checks");
+	if (data_get_bool(l->spec.options, "strict", true)) {
+		(void)json_object_set_new(l->update, "strict", json_true());
+		exec_check_overflow(l->output, json_object_get(plan, "strict_checks"));
+	}
 	if (!checks)
 		return;
 	(void)json_object_set(l->spec.options, "overflow_checks", checks);

@@ -87,7 +87,8 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 			l->spec.warnings,
 			json_string("timezone is ignored until the leader FE is upgraded"));
 	(void)json_object_set(l->spec.options, "replaces", json_object_get(reply, "replaces"));
-	node_load_check_overflow(l, json_object_get(reply, "overflow_checks"));
+	(void)json_object_set(l->spec.options, "checked", json_object_get(reply, "checked"));
+	node_load_check_generated(l, reply);
 	if (json_object_size(trees))
 		json_object_set(l->spec.options, "expressions", trees);
 	if (where)

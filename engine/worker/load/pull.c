@@ -104,7 +104,7 @@ static int write_rows(struct node_load *l, const json_t *request, json_t *answer
 	l->txn = data_get_int(request, "txn", 0);
 	data_get_copy(request, "label", l->label, sizeof(l->label));
 	json_object_update(l->spec.options, json_object_get(request, "plan"));
-	node_load_check_overflow(l, data_get(request, "plan.overflow_checks"));
+	node_load_check_generated(l, json_object_get(request, "plan"));
 	int rc = gather(l, request, &err) < 0 ? node_ctx_fail_err(&l->ctx, &err)
 	                                      : node_load_write(l, &commit);
 	const bool internal = json_object_get(request, "data");
