@@ -176,6 +176,15 @@ def test_a_pipe_loads_archived_files_once(engine, store):
     engine.back("fe")
     engine.wait_alive()
     store.put({"0": b"6\n", "1": b"1\n", "7": b"7\n"})
+    holds(store, *range(6), 7)
+    failed = "SELECT file_name FROM information_schema.pipe_files WHERE load_state = 'ERROR'"
+    engine.wait("the changed file waits", lambda: store.sql(failed) == ((f"{store.url}0",),), PATIENCE)
+    store.sql("ALTER PIPE p RETRY ALL")
+    assert store.sql(failed)
+    store.sql(f"ALTER PIPE p RETRY FILE '{store.url}0'")
+    holds(store, *range(8))
+    store.put({"0": b"8\n"})
+    engine.wait("it waits again", lambda: store.sql(failed), PATIENCE)
     holds(store, *range(8))
 
 

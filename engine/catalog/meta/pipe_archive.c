@@ -72,16 +72,29 @@ void meta_pipe_archive_release(struct meta_pipe_archive *a)
 	free(a->sorted);
 }
 
-bool meta_pipe_archive_has(struct meta_pipe_archive *a, const json_t *is, const json_t *object)
+static const char *find_key(struct meta_pipe_archive *a, const json_t *is, const json_t *object,
+                            struct meta_pipe_fingerprint *ret_own)
 {
 	const json_t *chunks = data_get(is, "archive.chunks");
 	const char *key = data_text(object, "key");
 	if (a->chunks < json_object_size(chunks))
 		add_chunks(a, chunks);
 	if (!a->n || json_object_get(json_object_get(is, "seen"), key))
-		return false;
-	const struct meta_pipe_fingerprint f = fingerprint(key, object);
-	const char *found = bsearch(&f, a->sorted, a->n, sizeof(f), by_key);
+		return NULL;
+	*ret_own = fingerprint(key, object);
+	return bsearch(ret_own, a->sorted, a->n, sizeof(*ret_own), by_key);
+}
+
+bool meta_pipe_archive_has_key(struct meta_pipe_archive *a, const json_t *is, const json_t *object)
+{
+	struct meta_pipe_fingerprint f;
+	return find_key(a, is, object, &f) != NULL;
+}
+
+bool meta_pipe_archive_has(struct meta_pipe_archive *a, const json_t *is, const json_t *object)
+{
+	struct meta_pipe_fingerprint f;
+	const char *found = find_key(a, is, object, &f);
 	return found && (memcmp(found + KEY, f.text + KEY, VERSION) == 0 ||
 	                 (*data_text(object, "md5") &&
 	                  memcmp(found + KEY + VERSION, f.text + KEY + VERSION, VERSION) == 0));

@@ -19,6 +19,8 @@ void meta_pipe_archive_release(struct meta_pipe_archive *a);
 
 /* Whether the archive has the object {key, etag, md5?} with that ETag or that MD5. */
 bool meta_pipe_archive_has(struct meta_pipe_archive *a, const json_t *is, const json_t *object);
+/* Whether it has the object's key, in any version. */
+bool meta_pipe_archive_has_key(struct meta_pipe_archive *a, const json_t *is, const json_t *object);
 /* If is.seen has more than `limit` loaded files: the fields that archive the oldest, whose keys are appended to `keys`. Otherwise NULL. */
 json_t *meta_pipe_archive_excess(const json_t *is, size_t limit, json_t *keys);
 /* Archives every loaded file in a copy of a pipe's definition. */

@@ -1,6 +1,6 @@
 /* Pipes: an INSERT … SELECT FROM FILES() that runs for batches of new files.
  *
- * is: {seen:{key: {etag, md5?, bytes, state, tries, error, ts}}, batch:[OBJECT…] or null, step, rows, bucket,
+ * is: {seen:{key: {etag, md5?, bytes, state, tries, error, ts, changed? (after it was loaded)}}, batch:[OBJECT…] or null, step, rows, bucket,
  * report?:{warned, warnings}, archive? (pipe_archive.h)}. A batch is recorded before it runs
  * under a label made of `step`, so its outcome can be looked up after a failover. */
 #include <errno.h>
@@ -51,7 +51,8 @@ static int retry(struct sql_job *j, const json_t *which, struct err *err)
 		autofree char *path = xasprintf("s3://%s/%s", data_text(j->is, "bucket"),
 		                                json_object_iter_key(at));
 		if (!data_is(json_object_iter_value(at), "state", "ERROR") ||
-		    !(json_is_true(which) || str_eqs(data_str(which), path)))
+		    !(json_is_true(which) ? !data_get(json_object_iter_value(at), "changed")
+		                          : str_eqs(data_str(which), path)))
 			continue;
 		json_object_update_new(json_object_iter_value(at),
 		                       json_pack("{s:s, s:i}", "state", "UNLOADED", "tries", 1));
@@ -322,6 +323,48 @@ static int bound_history(struct sql_job *j, struct err *err)
 	               SEEN_MAX);
 }
 
+static bool has_changed(struct pipe *p, const json_t *object)
+{
+	const json_t *is = p->job->is, *state = json_object_get(json_object_get(is, "seen"),
+	                                                        data_text(object, "key"));
+	if (state)
+		return !state_of(p->job, object) &&
+		       (data_is(state, "state", "FINISHED") || data_get(state, "changed"));
+	return meta_pipe_archive_has_key(&p->archive, is, object) &&
+	       !meta_pipe_archive_has(&p->archive, is, object);
+}
+
+static bool replaces_rows(const struct sql_job *j)
+{
+	_cleanup_meta_rdunlock_ struct meta *m = j->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, j->db, j->table);
+	return t && (t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE);
+}
+
+/* A loaded file that was overwritten would add its rows beside the old ones, so it waits for RETRY FILE. */
+static int hold_changed(struct pipe *p, const json_t *objects, struct err *err)
+{
+	struct sql_job *j = p->job;
+	_cleanup_json_ json_t *held = json_object();
+	struct err why = ERR_INIT;
+	(void)err_set(&why, SQL_ERR(1064),
+	              "The file changed after it was loaded; delete its old rows, then run ALTER "
+	              "PIPE ... RETRY FILE");
+	DATA_EACH(object, replaces_rows(j) ? NULL : objects) {
+		if (!has_changed(p, object))
+			continue;
+		autofree char *name = sql_job_name(j);
+		json_t *entry = entry_of(object, "ERROR", TRIES, why.msg);
+		json_object_set_new(entry, "changed", json_true());
+		json_object_set_new(held, data_text(object, "key"), entry);
+		background_give_up(BACKGROUND_PIPE, &why, "%s: %s", name, data_text(object, "key"));
+	}
+	return json_object_size(held)
+	               ? sql_job_update(j, NULL, json_pack("{s:O}", "seen", held), err)
+	               : 0;
+}
+
 static int load_page(struct pipe *p, const json_t *objects, struct err *err)
 {
 	struct sql_job *j = p->job;
@@ -333,6 +376,8 @@ static int load_page(struct pipe *p, const json_t *objects, struct err *err)
 			*err = p->failure;
 			return err->code;
 		}
+		if (!at && hold_changed(p, objects, err) < 0)
+			return err->code;
 		_cleanup_json_ json_t *batch = next_batch(p, objects, &at);
 		if (!json_array_size(batch))
 			return archive_excess(j, err);
