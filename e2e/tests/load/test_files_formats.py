@@ -82,6 +82,16 @@ def test_unloading(store):
     assert not store.read("bad/")
 
 
+@pytest.mark.parametrize("options", [{}, {"csv.enclose": '"'}])
+def test_the_string_for_null_is_escaped_or_refused(store, options):
+    query = "SELECT 1 AS k, concat(char(92), 'N') AS v"
+    with pytest.raises(pymysql.MySQLError, match="would be read as NULL"):
+        store.sql(f"INSERT INTO {store.files('marker/', format='csv', **options)} {query}")
+    options = options | {"format": "csv", "csv.escape": "^"}
+    store.sql(f"INSERT INTO {store.files('marker/', **options)} {query}")
+    assert store.sql(f"SELECT * FROM {store.files('marker/*', **options)}") == ((1, "\\N"),)
+
+
 def test_another_endpoint_never_gets_the_clusters_store(store):
     with pytest.raises(pymysql.MySQLError, match="access_key"):
         store.sql(f"INSERT INTO {store.files('x/', **{'aws.s3.endpoint': f'http://127.0.0.1:{store.engine.http_port}'})} SELECT 1 AS k")

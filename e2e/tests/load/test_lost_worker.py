@@ -86,8 +86,9 @@ def test_an_unload_deletes_the_files_of_all_earlier_runs(store):
                                                   (["s3:PutObject", "s3:ListBucket"], "could not be deleted")])
 @pytest.mark.parametrize("cause", RERUNS)
 def test_an_unload_reports_files_that_remain(store, actions, message, cause):
+    report = None
     try:
-        report = interrupted_unload(store, actions=actions, **RERUNS[cause])
+        interrupted_unload(store, actions=actions, **RERUNS[cause])
     except pymysql.MySQLError as error:
         report = error
     assert unloaded_rows(store) == ROWS or message in str(report)

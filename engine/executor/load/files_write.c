@@ -46,6 +46,24 @@ static void add_csv_field(const json_t *unload, const char *text, const char *co
 	(void)buf_adds(sql, ", '\\N')");
 }
 
+/* Without an escape character, the string \N would be read as NULL, also in quotes. */
+static void add_csv_string(const json_t *unload, const char *text, const char *column,
+                           struct buf *sql)
+{
+	const char *quote = data_text(unload, "csv.enclose"),
+		   *escape = data_text(unload, "csv.escape");
+	const bool escapes = *escape && strcmp(escape, quote) != 0;
+	autofree char *written = escapes ? xasprintf("%1$s%2$s\\N%1$s", quote, escape)
+	                                 : xasprintf("A value of column %s is \\N, which would be "
+	                                             "read as NULL; set \"csv.escape\"",
+	                                             column);
+	autofree char *literal = duck_quoted(written, '\'');
+	(void)buf_addf(sql, "CASE WHEN %s = '\\N' THEN %s(%s) ELSE ", text, escapes ? "" : "error",
+	               literal);
+	add_csv_field(unload, text, column, sql);
+	(void)buf_adds(sql, " END");
+}
+
 /* The expression of a data row, or of the header. */
 static void add_csv_row(const json_t *unload, const struct duck_columns *columns, bool header,
                         struct buf *sql)
@@ -63,7 +81,11 @@ static void add_csv_row(const json_t *unload, const struct duck_columns *columns
 		                                                             : "",
 		                           i);
 		(void)buf_adds(sql, ", ");
-		add_csv_field(unload, decimal && !header ? decimal : text, columns->v[i].name, sql);
+		if (columns->v[i].type == XCHG_VARCHAR && !header)
+			add_csv_string(unload, text, columns->v[i].name, sql);
+		else
+			add_csv_field(unload, decimal && !header ? decimal : text,
+			              columns->v[i].name, sql);
 	}
 	(void)buf_addc(sql, ')');
 }

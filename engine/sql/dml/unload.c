@@ -115,9 +115,12 @@ static int clean_up(const struct sql_query *q, int rc, const json_t *kept)
 		               "all files with '%.*s' in their names and retry",
 		               RPC_ID_LEN / 2, q->cx->query_id);
 	if (overflows || (rc == 0 && was_retried(q, kept)))
-		sql_warn(q->cx->session, 1105,
-		         "The unload was retried and its directory could not be listed, so files "
-		         "with duplicate rows may remain");
+		return err_set(
+			q->err, SQL_ERR(1105),
+			"The unload was retried and its directory could not be listed, so files "
+			"with duplicate rows may remain; delete all files with '%.*s' in their "
+			"names and retry",
+			RPC_ID_LEN / 2, q->cx->query_id);
 	return rc;
 }
 
