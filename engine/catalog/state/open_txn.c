@@ -54,6 +54,26 @@ void meta_state_retain_label(struct meta_state *s, const struct meta_load *l)
 	json_object_set_new(s->old_labels, key, json_integer(l->ts));
 }
 
+void meta_state_rename_labels(struct meta_state *s, const char *from, const char *to)
+{
+	_cleanup_json_ json_t *old = s->old_labels;
+	autofree char *prefix = label_key(from, "");
+	s->old_labels = json_object();
+	for (void *at = json_object_iter(old); at; at = json_object_iter_next(old, at)) {
+		const char *key = json_object_iter_key(at);
+		const bool moves =
+			str_starts(str_of(key), prefix) && !strchr(key + strlen(prefix), '/');
+		autofree char *moved = moves ? label_key(to, key + strlen(prefix)) : NULL;
+		json_object_set(s->old_labels, moves ? moved : key, json_object_iter_value(at));
+	}
+	META_EACH_TXN(t, s)
+	{
+		if (data_is(t, "db", from))
+			json_object_set_new(t, "db", json_string(to));
+	}
+	meta_state_rename_loads(s, from, to);
+}
+
 static void expire_labels(struct meta_state *s, const json_t *p)
 {
 	int64_t since = data_get_int(p, "labels_since", 0);

@@ -16,6 +16,10 @@
 json_t *meta_state_txn(const struct meta_state *s, int64_t txn);
 json_t *meta_state_txn_by_label(const struct meta_state *s, const char *db, const char *label);
 bool meta_state_close_txn(struct meta_state *s, int64_t txn); /* whether it was open */
+/* Moves a database's loads, open transactions and retained labels to its new name. */
+void meta_state_rename_labels(struct meta_state *s, const char *from, const char *to);
+void meta_state_rename_loads(struct meta_state *s, const char *from,
+                             const char *to); /* Its part in state.c. */
 bool meta_state_label_finished(struct meta_state *s, const char *db, const char *label);
 /* Keeps the label of a load that leaves the load history. */
 void meta_state_retain_label(struct meta_state *s, const struct meta_load *l);

@@ -292,6 +292,23 @@ void meta_state_add_load(struct meta_state *s, struct meta_load *l)
 	map_put(s->labels, key, l);
 }
 
+void meta_state_rename_loads(struct meta_state *s, const char *from, const char *to)
+{
+	for (size_t i = 0; i < s->loads.n; i++) {
+		struct meta_load *l = s->loads.v[i];
+		if (strcmp(l->db, from) == 0) {
+			autofree char *old = pair_key(from, l->label);
+			(void)map_del(s->labels, old);
+			free(l->db);
+			l->db = xstrdup(to);
+		}
+		/* As after a snapshot, the last load of a label wins, even one of a dropped database. */
+		autofree char *key = pair_key(l->db, l->label);
+		if (strcmp(l->db, to) == 0)
+			map_put(s->labels, key, l);
+	}
+}
+
 const char *meta_state_user(const struct meta_state *s, const char *name)
 {
 	for (size_t i = 0; i < s->users.n; i += 2)

@@ -7,6 +7,8 @@
 #include "engine/catalog/state/partition/partition_index.h"
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/access/protected_name.h"
+#include "engine/catalog/state/level.h"
+#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 static void rename_text(char **text, const char *from, const char *to)
@@ -58,6 +60,8 @@ int meta_apply_rename_database(struct meta_state *s, const json_t *p, json_t **r
 	meta_state_drop_db(s, from);
 	meta_state_add_db(s, id, to);
 	meta_policies_rename_db(s, from, to);
+	if (s->level >= META_LEVEL_21)
+		meta_state_rename_labels(s, from, to);
 	for (size_t i = 0; i < s->tables.n; i++)
 		move_table(s, s->tables.v[i], from, to);
 	for (size_t i = 0; i < s->tables.n; i++)
