@@ -76,7 +76,7 @@ def test_a_transaction_obeys_the_headers_of_its_body(engine):
 
 
 def test_merge_condition_and_new_keys(engine):
-    create(engine, "ver INT, v STRING, n INT NOT NULL, id BIGINT AUTO_INCREMENT", "PRIMARY KEY (k)")
+    create(engine, "ver INT, v STRING, n INT NOT NULL DEFAULT '0', id BIGINT AUTO_INCREMENT", "PRIMARY KEY (k)")
     headers = {"merge_condition": "VER", "partial_update": "true", "columns": "k,ver,v"}
     load(engine, "1\t7\ta\n1\t7\tb\n1\t3\tc\n2\t\\N\td\n", **headers)
     ids = rows(engine, "id")
@@ -84,6 +84,27 @@ def test_merge_condition_and_new_keys(engine):
     assert rows(engine, "v, n") == [("b", 0), ("f", 0), ("g", 0)]
     assert rows(engine, "id")[:2] == ids
     assert len(set(rows(engine, "id"))) == 3
+
+
+def test_a_partial_update_invents_no_value(engine):
+    create(engine, "v INT, net DECIMAL(9, 2) NOT NULL", "PRIMARY KEY (k)")
+    headers = {"partial_update": "true", "columns": "k, v, __op"}
+    load(engine, "1\t1\t2.50\n")
+    load(engine, "1\t2\t0\n7\t0\t1\n", **headers)
+    assert "net" in engine.stream_load("d", "t", "1\t3\t0\n2\t3\t0\n", **headers)["Message"]
+    load(engine, "2\t4\t0\n", strict_mode="false", **headers)
+    assert rows(engine) == [(1, 2, decimal.Decimal("2.50")), (2, 4, 0)]
+
+
+def test_labels_follow_a_renamed_database(engine):
+    engine.sql("CREATE DATABASE draft")
+    engine.sql("CREATE TABLE draft.t (k INT)")
+    assert engine.stream_load("draft", "t", "1\n", label="once")["Status"] == "Success"
+    engine.sql("ALTER DATABASE draft RENAME books")
+    assert engine.stream_load("books", "t", "1\n", label="once")["Status"] == "Label Already Exists"
+    engine.sql("CREATE DATABASE draft")
+    engine.sql("CREATE TABLE draft.t (k INT)")
+    assert engine.stream_load("draft", "t", "1\n", label="once")["Status"] == "Success"
 
 
 @pytest.mark.parametrize("headers", [{}, {"columns": "k, x, v = x + 0", "where": "v % 2 = 1 OR k = 0"}])

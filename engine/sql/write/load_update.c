@@ -197,6 +197,20 @@ static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 		                                 data_get_bool(column, "nullable", true)));
 }
 
+/* NULL fails a strict load whose new key lacks the value of a NOT NULL column. A delete needs none. */
+static void add_missing(struct buf *b, const json_t *column, const struct sql_loaded *l,
+                        bool strict, int64_t first_id)
+{
+	const bool is_required = strict && !data_get_str(column, "default") &&
+	                         !data_get(column, "generated") &&
+	                         !data_get_bool(column, "default_in_utc", false) &&
+	                         !data_get_bool(column, "nullable", true);
+	if (is_required)
+		(void)buf_addf(b, "CASE WHEN %s THEN ", l->op ? "s.`__op` = 1" : "FALSE");
+	add_default(b, column, first_id);
+	(void)buf_adds(b, is_required ? " END" : "");
+}
+
 static int64_t loaded_rows(const struct sql_loaded *l)
 {
 	int64_t rows = 0;
@@ -248,7 +262,7 @@ static void write_query(const struct meta_table *t, struct completion *completio
 		(void)buf_adds(out, "CASE WHEN ");
 		add_name(out, "t.", key);
 		(void)buf_adds(out, " IS NULL THEN CAST(");
-		add_default(out, json_array_get(columns, i), first_id);
+		add_missing(out, json_array_get(columns, i), l, completion->strict, first_id);
 		autofree char *declared = sql_cast_type(c->type, c->declared);
 		(void)buf_addf(out, " AS %s) ELSE ", declared);
 		add_name(out, "t.", c->name);
