@@ -12,6 +12,7 @@ enum {
 	IMPORT_ACCEPT_EMPTY = 2,
 	IMPORT_ACCEPT_MISSING_COLUMNS = 4,
 	IMPORT_ACCEPT_REPEATED_KEYS = 8,
+	IMPORT_ACCEPT_REPEATED_FILE = 16,
 };
 
 struct import_options { /* zero: detect */

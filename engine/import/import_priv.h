@@ -229,15 +229,16 @@ struct import {
 	json_t *target; /* SHOW COLUMNS of the table, if it existed */
 	VEC(struct import_column) columns;
 	bool decided, sampled;
-	bool titled;              /* it has the column IMPORT_HEADING */
-	bool quotes_strings;      /* in a row that has NULL without quotes */
-	bool sampled_keys;        /* later JSON rows may have more columns */
-	const char *table;        /* that receives the rows */
-	const char *quoted;       /* the job's database and table, for SQL */
-	bool misfits;             /* some column has one */
-	json_t *problems;         /* [{text, option?}] */
-	bool found_totals;        /* since the types were inferred */
-	bool keyed;               /* The table keeps one row for each key. */
+	bool titled;         /* it has the column IMPORT_HEADING */
+	bool quotes_strings; /* in a row that has NULL without quotes */
+	bool sampled_keys;   /* later JSON rows may have more columns */
+	const char *table;   /* that receives the rows */
+	const char *quoted;  /* the job's database and table, for SQL */
+	bool misfits;        /* some column has one */
+	json_t *problems;    /* [{text, option?}] */
+	bool found_totals;   /* since the types were inferred */
+	bool keyed;          /* The table keeps one row for each key. */
+	bool checks_repeats; /* The rows are being appended, and must not be in the table already. */
 	struct import_keys *keys; /* Borrowed while the rows are converted, or NULL. */
 
 	int64_t sent; /* rows */
@@ -306,7 +307,8 @@ struct import_rows {
 	bool in_array, copyable;
 	unsigned copy_pause; /* rows until copy_rows() tries again */
 	struct import_layout layout;
-	int64_t lines, malformed;
+	int64_t lines, malformed, converted;
+	json_t *samples; /* The SQL conditions that match some of the converted rows, or NULL. */
 	uint64_t header_hash, header_bytes;
 	struct buf keys[IMPORT_KEY_COLUMNS], title; /* of the open headings */
 	VEC(struct import_title) titles;

@@ -1,4 +1,4 @@
-/* Finds repeated keys among the converted rows of a job's text files and workbooks. Thread: that of the job. */
+/* Finds repeated keys, and files that were loaded before, in the converted rows of text files and workbooks. Thread: that of the job. */
 #ifndef ROOST_ENGINE_IMPORT_KEYS_H
 #define ROOST_ENGINE_IMPORT_KEYS_H
 
@@ -14,5 +14,9 @@ DEFINE_CLEANUP(struct import_keys, import_keys_free)
 void import_keys_add(struct import_keys *k, const struct import_rows *r, int64_t line);
 /* Follows the last row, and adds a problem if a key is repeated. */
 void import_keys_check(struct import_keys *k);
+
+/* repeat.c. The first follows each converted row. The second follows a file's last row, and adds a problem if the table has its sample. */
+void import_repeat_sample(struct import_rows *r);
+void import_repeat_check(const struct import_rows *r);
 
 #endif

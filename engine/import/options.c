@@ -41,7 +41,7 @@ static const char *const expected[IMPORT_OPTIONS] = {
 	"none|backslash",
 	"a sheet name",
 	"row numbers such as 5,9",
-	"rows|empty|missing-columns|repeated-keys",
+	"rows|empty|missing-columns|repeated-keys|repeated-file",
 	"false|true",
 	"false|true",
 	"false|true",

@@ -558,5 +558,6 @@ void import_rows_close(struct import_rows *r)
 	buf_free(&r->title);
 	vec_free(&r->titles);
 	vec_free(&r->omit);
+	json_decref(r->samples);
 	free(r);
 }

@@ -45,6 +45,7 @@ static void add_row(struct import_rows *r, int64_t line)
 		r->values[i] = value < limit && value > -limit ? value : 0;
 	}
 	r->im->sent++;
+	import_repeat_sample(r);
 	if (r->im->keys)
 		import_keys_add(r->im->keys, r, line);
 	if (r->report) {

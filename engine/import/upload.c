@@ -33,6 +33,8 @@ static int fill_text(struct upload *u)
 		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
 			break;
 		rc = import_rows_convert(u->rows, &u->pending, u->err);
+		if (rc == IMPORT_END)
+			import_repeat_check(u->rows);
 		if (rc == IMPORT_END && u->in < u->last) {
 			import_rows_close(TAKE_PTR(u->rows));
 			u->in++;
@@ -127,6 +129,9 @@ static void add_headers(const struct upload *u, struct buf *out)
 {
 	(void)buf_addf(out, "strict_mode: true\ntimeout: %d\nlabel: import_%s\n%s", TIMEOUT_S,
 	               u->label, u->im->job->options.round ? "" : "exact_values: true\n");
+	if (u->in->parquet && u->im->keyed &&
+	    !(u->im->job->options.accepted & IMPORT_ACCEPT_REPEATED_KEYS))
+		(void)buf_adds(out, "unique_keys: true\n");
 	if (u->in->parquet)
 		(void)buf_adds(out, "format: parquet");
 	else
@@ -250,6 +255,8 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 	int rc = http_client_new(&(struct http_tls){ .ca_file = job->ca_file }, &client, err);
 	_cleanup_(import_keys_freep) struct import_keys *keys = import_keys_new(im);
 	im->keys = keys;
+	im->checks_repeats = im->target && !im->keyed && !job->options.replace &&
+	                     !(job->options.accepted & IMPORT_ACCEPT_REPEATED_FILE);
 	im->sent = 0;
 	for (size_t i = 0; i < im->columns.n; i++)
 		im->columns.v[i].sum = (struct import_sum){ 0 };
@@ -278,5 +285,6 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 		buf_free(&u.pending);
 	}
 	im->keys = NULL;
+	im->checks_repeats = false;
 	return rc;
 }

@@ -36,7 +36,7 @@ static const char help[] =
 	"                        'force' also skips totals that do not add up\n"
 	"      --omit N,N        omit these rows of the file, by number\n"
 	"      --accept A,B      load despite doubts about 'rows', 'empty' values,\n"
-	"                        'missing-columns' or 'repeated-keys'\n"
+	"                        'missing-columns', 'repeated-keys' or a 'repeated-file'\n"
 	"      --decimal MARK    'point' (1,234.5) or 'comma' (1.234,5)\n"
 	"      --date-order ORD  'dmy', 'mdy' or 'ymd', for dates such as 03/04/2025\n"
 	"      --strings A,B     load these columns as strings\n"

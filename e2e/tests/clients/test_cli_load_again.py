@@ -5,6 +5,7 @@ import zipfile
 from datetime import date, datetime
 from decimal import Decimal
 
+import duckdb
 import pytest
 
 from cli_fixture import roost
@@ -152,7 +153,7 @@ def test_a_missing_column_is_reported(engine):
     def notes(content, *options):
         return [line for line in load(engine, "lacks", content, *options).splitlines() if "is not in the file" in line]
 
-    for content in "K,s\n1,a\n", '{"k": 1, "s": "a"}\n':
+    for content in "K,s\n1,a\n", '{"k": 1, "s": "b"}\n':
         assert "column 'v' is not in the file, so its sum" in load(engine, "lacks", content, status=1)
         assert notes(content, "--accept", "missing-columns") == [
             f"Note: column '{name}' is not in the file, and gets its default or NULL" for name in "vn"]
@@ -184,6 +185,32 @@ def test_a_key_is_repeated_after_a_million_rows(engine):
     options = "--user", "loader", "--http-port", engine.http_port, "--totals", "keep"
     assert "line 1100002 repeats the key of line 9" in load(engine, "long_keys", content, *options, status=1)
     assert rows(engine, "long_keys") == []
+
+
+@pytest.mark.parametrize("n", [1, 5000])
+def test_a_file_is_not_loaded_twice(engine, n):
+    table, content = f"twice{n}", "k,day,s,net\n" + "".join(f"{k},14.01.2026,it's,{k}.5\n" for k in range(n))
+    load(engine, table, content)
+    assert "--accept repeated-file" in load(engine, table, content, status=1)
+    load(engine, table, content.replace("14.01", "14.02"))
+    load(engine, table, content, "--accept", "repeated-file")
+    assert len(rows(engine, table)) == 3 * n
+    engine.sql(f"TRUNCATE TABLE d.{table}")
+    load(engine, table, content)
+
+
+@pytest.mark.parametrize(("values", "message", "option"), [
+    ("(1, '80331'), (2, '01067')", "cannot hold '01067'", "--round"),
+    ("(1, '7'), (2, '8'), (1, '9')", "row 3 repeats the key of row 1", "--accept repeated-keys")])
+def test_a_parquet_file_loses_no_code_or_row(engine, tmp_path, values, message, option):
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql("DROP TABLE IF EXISTS d.codes")
+    engine.sql("CREATE TABLE d.codes (k INT NOT NULL, zip INT) PRIMARY KEY (k)")
+    duckdb.execute(f"COPY (FROM (VALUES {values}) v(k, zip)) TO '{tmp_path}/a.parquet'")
+    output = load(engine, "codes", (tmp_path / "a.parquet").read_bytes(), status=1)
+    assert message in output and option in output and rows(engine, "codes") == []
+    load(engine, "codes", (tmp_path / "a.parquet").read_bytes(), *option.split())
+    assert len(rows(engine, "codes")) == 2
 
 
 def test_types_cannot_change_an_existing_column(engine):

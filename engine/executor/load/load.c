@@ -139,6 +139,20 @@ static void add_merge_condition(const struct duck_load *l, const char *column, b
 	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
 }
 
+static void add_unique_check(const struct duck_load *l, struct buf *sql)
+{
+	_cleanup_buf_ struct buf first = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_adds(&first, "min(" DUCK_LOAD_ROW ")");
+	add_partition(l, &first);
+	(void)buf_addf(
+		sql,
+		" QUALIFY CASE WHEN %1$s) = " DUCK_LOAD_ROW
+		" THEN true ELSE error('row ' || " DUCK_LOAD_ROW
+		" || ' repeats the key of row ' || %1$s) || '; to keep the last row of each key, "
+		"omit unique_keys, or give roost load --accept repeated-keys') END",
+		buf_cstr(&first));
+}
+
 static void add_select_list(const struct duck_load *l, bool deletes, struct buf *sql)
 {
 	if (!deletes) {
@@ -224,6 +238,7 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 		                 .zone = { .offset = (int)data_get_int(options, "zone", 0) },
 		                 .lock = PTHREAD_MUTEX_INITIALIZER };
 	t->loads = l;
+	l->keeps_zeros = l->columnar && data_get_bool(options, "exact_values", false);
 	const char *zone = data_get_str(options, "zone"); /* or else seconds east of UTC */
 	if (zone && !data_zone_find(str_of(zone), &l->zone))
 		return err_set(err, -EINVAL, "Unknown or incorrect time zone: '%.64s'", zone);
@@ -243,6 +258,8 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 		return err->code;
 	if (condition)
 		add_merge_condition(l, condition, deletes, sql);
+	else if (data_get_bool(options, "unique_keys", false) && data_get(options, "keys"))
+		add_unique_check(l, sql);
 	return 0;
 }
 

@@ -76,6 +76,7 @@ struct duck_load {
 	const json_t *options, *field_types; /* in expressions, by name */
 	enum duck_on_invalid on_invalid;
 	bool json, columnar;
+	bool keeps_zeros;     /* A string such as 01067 is truncated as a number. */
 	bool defers;          /* WHERE decides whether an invalid value fails the load. */
 	bool typed_rows;      /* formats/typed.h instead of JSON */
 	bool exact;           /* FILES(): any loss fails the query */

@@ -268,6 +268,14 @@ static bool loses_digits(const struct duck_load_column *c, struct str value)
 	        (c->target.type == XCHG_DOUBLE && value.len > 15 && !types_is_exact_double(value)));
 }
 
+static bool loses_zeros(const struct duck_load_column *c, struct str value)
+{
+	const bool is_number =
+		c->target.width && c->target.type != XCHG_DATE && c->target.type != XCHG_TIMESTAMP;
+	return is_number && c->encoding == DUCK_TEXT && *value.p == '0' &&
+	       !types_is_plain_number(value);
+}
+
 /* Prepares the first n slots of a dropped row for the next row. */
 static void reuse_slots(const struct scanner *s, size_t n, idx_t at)
 {
@@ -325,7 +333,8 @@ static bool convert_row(struct scanner *s, idx_t at)
 		                            i == v->op ? DUCK_TEXT : c->encoding);
 		if (c->first_id && stored)
 			note_explicit_id(s, c, ((const int64_t *)(void *)s->slots[i].data)[at]);
-		if (v->load->inferred && stored && loses_digits(c, value))
+		if (stored && ((v->load->inferred && loses_digits(c, value)) ||
+		               (v->load->keeps_zeros && loses_zeros(c, value))))
 			s->conversion.fit = TYPES_TRUNCATED;
 		if (stored && !atomic_load_explicit(&c->has_values, memory_order_relaxed))
 			c->has_values = true;

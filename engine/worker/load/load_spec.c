@@ -387,6 +387,8 @@ int node_load_spec(const char *(*header)(void *arg, const char *name), void *arg
 	if (rc == 0)
 		rc = bool_option(&f, &s, "exact_values", "exact_values", err);
 	if (rc == 0)
+		rc = bool_option(&f, &s, "unique_keys", "unique_keys", err);
+	if (rc == 0)
 		rc = bool_option(&f, &s, "strip_outer_array", "strip_outer_array", err);
 	if (rc == 0)
 		rc = jsonpaths(&f, &s, err);
