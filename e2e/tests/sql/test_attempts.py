@@ -7,7 +7,7 @@ import pytest
 from engine_fixture import Engine
 
 LARGEST = 2**63 - 1
-KEY = "xx_hash3_64(entity) * 31 + big * 7"
+KEY = "floor(big) * 7"  # fits only in 128 bits
 AMOUNT = "CASE WHEN id = 1 THEN amount ELSE round(amount * rate, 2) END"
 HUGE = "coalesce(round(amount, 0), CAST(0.5 AS DECIMAL(22, 22))) * 1000"  # narrowed to 38 digits, which the last row exceeds
 
@@ -45,8 +45,8 @@ def retries(cursor):
     return found
 
 
-@pytest.mark.parametrize("column", [AMOUNT, f"sum({AMOUNT}) OVER ()", "hex(-abs(id))", "abs(id) + 1", "floor(id) * 2", "id + 1"])
-def test_wrapping_changes_no_other_column(cursor, column):
+@pytest.mark.parametrize("column", [AMOUNT, f"sum({AMOUNT}) OVER ()", "id + 1"])
+def test_wider_integers_change_no_other_column(cursor, column):
     rows, types = run(cursor, f"SELECT {column} FROM t ORDER BY id")
     assert retries(cursor) == {}
     beside, beside_types = run(cursor, f"SELECT {column}, {KEY} FROM t ORDER BY id")
@@ -54,9 +54,10 @@ def test_wrapping_changes_no_other_column(cursor, column):
     assert retries(cursor) == {"integer_overflow": 1}
 
 
-def test_a_report_that_wraps_runs_twice(cursor):
-    run(cursor, f"SELECT {KEY}, sum({AMOUNT}) FROM t GROUP BY 1")
-    assert retries(cursor) == {"integer_overflow": 1}
+def test_an_integer_overflow_is_final(cursor):
+    with pytest.raises(pymysql.Error, match="Overflow in multiplication"):
+        cursor.execute("SELECT big * 7 FROM t")
+    assert retries(cursor) == {}
 
 
 def test_an_overflow_leaves_the_cached_plan_of_other_values_alone(cursor):
@@ -64,7 +65,8 @@ def test_an_overflow_leaves_the_cached_plan_of_other_values_alone(cursor):
     for _ in range(4):
         assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 3")[0] == ((6, "F" * 15 + "D"),)
     for _ in range(2):
-        assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 1")[0] == ((-LARGEST - 1, "F" * 16),)
+        with pytest.raises(pymysql.Error, match="Overflow in addition"):
+            cursor.execute("SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 1")
         assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 3")[0] == ((6, "F" * 15 + "D"),)
 
 
@@ -146,7 +148,7 @@ def test_a_confirmed_overflow_is_distributed_again(cursor):
 
 
 def test_a_new_table_is_wide_only_after_a_decimal_overflow(cursor):
-    for name, select, wide in ("keyed", f"{AMOUNT} AS v, {KEY} AS k", False), ("huge", f"{HUGE} AS v", True):
+    for name, select, wide in ("keyed", f"{AMOUNT} AS v, CAST({KEY} AS STRING) AS k", False), ("huge", f"{HUGE} AS v", True):
         cursor.execute(f"CREATE TABLE {name} PROPERTIES ('replication_num' = '1') AS SELECT id, {select} FROM t")
         kind = {row[0]: row[1] for row in run(cursor, f"DESC {name}")[0]}["v"]
         assert (int(re.search(r"\((\d+),", kind)[1]) > 38) == wide, kind

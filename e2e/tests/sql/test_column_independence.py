@@ -101,8 +101,8 @@ def test_generated_select_lists(reader, shape):
     (f"SELECT min(id), {{}} FROM ledger GROUP BY {FINE}", [FINE, HUGE, f"sum({TAXED})"]),
     (f"SELECT id, {{}} FROM ledger WHERE {HUGE} > 0", [EUROS, TAXED]),
     ("SELECT DISTINCT id, {} FROM ledger", [f"sum({TAXED}) OVER ()", f"(SELECT max({HUGE}) FROM ledger)", f"[{EUROS}]", EUROS]),
-    ("SELECT id, {} FROM ledger", [HUGE, "xx_hash3_64(currency) * 31", EUROS, "parse_json('1')", "map{1: 2}", "NULL"]),
-], ids=["shared", "key", "filter", "subquery", "wraps"])
+    ("SELECT id, {} FROM ledger", [HUGE, "floor(xx_hash3_64(currency)) * 31", EUROS, "parse_json('1')", "map{1: 2}", "NULL"]),
+], ids=["shared", "key", "filter", "subquery", "integers"])
 def test_shared_inputs_and_clauses(reader, sql, items):
     assert columns(reader, sql.format(", ".join(items))) == [columns(reader, sql.format(item))[0] for item in items]
 

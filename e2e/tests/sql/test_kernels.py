@@ -7,6 +7,7 @@ import operator
 import random
 import re
 
+import pymysql
 import pytest
 
 from engine_fixture import Engine
@@ -146,9 +147,11 @@ def test_decimal_arithmetic_over_batches_of_mixed_sizes(cursor):
 
 def test_arithmetic_detects_overflow_in_any_batch(cursor):
     least = "if(k = 2000, -9223372036854775808, k)"
-    for call, want in [(f"abs({least})", 2**63), (f"{least} - k", 2**63 - 2000), (f"{least} + -k", 2**63 - 2000)]:
-        cursor.execute(f"SELECT max({call}) FROM d.r")
-        assert cursor.fetchall() == ((want,),)
+    cursor.execute(f"SELECT max(abs({least})) FROM d.r")
+    assert cursor.fetchall() == ((2**63,),)
+    for call in f"{least} - k", f"{least} + -k":
+        with pytest.raises(pymysql.MySQLError, match="Overflow"):
+            cursor.execute(f"SELECT max({call}) FROM d.r")
 
 
 @pytest.mark.parametrize("pattern", ["^a", "(?m)^a", r"\b", r"\Ba", "a*", "$", "", "(a)(é)?|b", "a.", "(?i)A+"])

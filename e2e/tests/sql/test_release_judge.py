@@ -115,6 +115,8 @@ def agrees(interface, column, text, formula, wide):
 
 
 def correction_of(commit, d):
+    if d.new.kind == "error" and None in d.old.values and None not in d.formula.values and "out of range" in d.new.values[0]:
+        return "a quotient that overflows is an error, not NULL"
     if d.new.kind == "error" or not d.may_be_wide(commit):
         return None
     return next((name for name, (commits, explains) in (CORRECTIONS | CONFLICTS).items() if commit in commits and explains(d)), None)

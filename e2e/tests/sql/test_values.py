@@ -3,6 +3,7 @@ documented rules that is written here anew, and statements with answers worked o
 import datetime
 import decimal
 import json
+import itertools
 import math
 import random
 import re
@@ -222,8 +223,7 @@ WHOLE = {"b": 8} | BITS
 WIDER = {8: 16, 16: 32, 32: 64, 64: 64, 128: 128}  # what + - * of two whole numbers gives: BIGINT and LARGEINT begin again from below
 
 
-def wrapped(n, bits):
-    return (n + 2 ** (bits - 1)) % 2 ** bits - 2 ** (bits - 1)
+OVERFLOWS = object()
 
 
 def reckoned(x, op, y, bits):
@@ -232,7 +232,9 @@ def reckoned(x, op, y, bits):
         return None
     if bits and op != "/":
         n = {"+": int(x) + int(y), "-": int(x) - int(y), "*": int(x) * int(y)}.get(op)
-        return wrapped(n, WIDER[bits]) if n is not None else int(math.copysign(1, x)) * (abs(int(x)) % abs(int(y)))
+        if n is not None:
+            return n if -2 ** (WIDER[bits] - 1) <= n < 2 ** (WIDER[bits] - 1) else OVERFLOWS
+        return int(math.copysign(1, x)) * (abs(int(x)) % abs(int(y)))
     if isinstance(x, float) or isinstance(y, float) or bits:
         x, y = float(x), float(y)
         try:
@@ -261,16 +263,20 @@ def alike(got, want, op):
 @pytest.mark.parametrize("kind", [*WHOLE, "r", "c"])
 def test_arithmetic_of_border_values(engine, kind):
     others = [k for k in (*WHOLE, "r", "c") if {kind, k} != {"h", "c"}]  # of a LARGEINT no decimal holds every value
-    items = ", ".join(f"a.`{kind}` {op} b.`{k}`" for k in others for op in "+-*/%")
+    pairs = [(a, b) for a in range(len(engine.border[kind])) for b in range(len(engine.border[kind]))]
     wrong = []
-    for a, b, *row in engine.sql(f"SELECT a.k, b.k, {items} FROM border a CROSS JOIN border b", database="v"):
-        for i, k in enumerate(others):
-            x, y = engine.border[kind][a], engine.border[k][b]
-            bits = max(WHOLE[kind], WHOLE[k]) if kind in WHOLE and k in WHOLE else 0
-            for op, got in zip("+-*/%", row[5 * i:5 * i + 5], strict=True):
-                want = reckoned(x, op, y, bits)
-                if not alike(got, want, op):
-                    wrong.append((f"{TYPES[kind]} {x} {op} {TYPES[k]} {y}", got, want))
+    for k, op in itertools.product(others, "+-*/%"):
+        bits = max(WHOLE[kind], WHOLE[k]) if kind in WHOLE and k in WHOLE else 0
+        want = {(a, b): reckoned(engine.border[kind][a], op, engine.border[k][b], bits) for a, b in pairs}
+        overflows = [f"a.k = {a} AND b.k = {b}" for (a, b), value in want.items() if value is OVERFLOWS]
+        value, rows = f"a.`{kind}` {op} b.`{k}`", "FROM border a CROSS JOIN border b"
+        for condition in overflows[:1] + overflows[-1:]:
+            with pytest.raises(pymysql.MySQLError, match="Overflow"):
+                engine.sql(f"SELECT {value} {rows} WHERE {condition}", database="v")
+        value = f"if({' OR '.join(overflows)}, NULL, {value})" if overflows else value
+        for a, b, got in engine.sql(f"SELECT a.k, b.k, {value} {rows}", database="v"):
+            if want[a, b] is not OVERFLOWS and not alike(got, want[a, b], op):
+                wrong.append((f"{TYPES[kind]} {engine.border[kind][a]} {op} {TYPES[k]} {engine.border[k][b]}", got, want[a, b]))
     assert not wrong, (len(wrong), wrong[:20])
 
 
@@ -538,7 +544,7 @@ def test_what_is_put_into_a_column_is_converted(engine):
     engine.sql("INSERT INTO into_it (k, x) SELECT '4', d FROM into_it WHERE k = 1", database="v")
     day = datetime.date(2024, 1, 31)
     assert engine.sql("SELECT * FROM into_it ORDER BY k", database="v") == (
-        (1, 6, D("6.6"), day, "7"), (2, 2, None, day, "1"), (3, None, D("6.3"), None, "1.50"), (4, None, None, None, "2024-01-31"))
+        (1, 6, D("6.6"), day, "7"), (2, 3, None, day, "1"), (3, None, D("6.3"), None, "1.50"), (4, None, None, None, "2024-01-31"))
     engine.sql("UPDATE into_it SET n = '8' WHERE k = '4'", database="v")
     engine.sql("DELETE FROM into_it WHERE d = '20240131'", database="v")
     assert engine.sql("SELECT k, n FROM into_it ORDER BY k", database="v") == ((3, None), (4, 8))

@@ -198,7 +198,7 @@ def arithmetic(op: str, left: Expr, right: Expr) -> Expr:
         whole = math.trunc(x / y)
         if op == "DIV":
             return Fraction(whole) if abs(whole) < 2**63 else None
-        return checked(x - whole * y, t) if op == "%" else checked(rounded(x / y, t.scale), t, None)
+        return checked(x - whole * y, t) if op == "%" else checked(rounded(x / y, t.scale), t)
 
     return apply(f"({{0}} {op} {{1}})", t, compute, left, right)
 
@@ -290,6 +290,6 @@ def aggregate(name: str, e: Expr, groups: Sequence[Sequence[int]]) -> Expr:
         values = [rounded(v, total.scale) for v in values]
         if checked(sum(map(abs, values), Fraction(0)), total) == FAILS:
             raise UndefinedError
-        return sum(values) if name == "sum" else checked(rounded(sum(values) / len(values), t.scale), t, None)
+        return sum(values) if name == "sum" else checked(rounded(sum(values) / len(values), t.scale), t)
 
     return Expr(f"{name}({{0}})", (e,), t, tuple(map(compute, groups)))

@@ -111,16 +111,6 @@ static void add_ranked(struct merge *m, size_t from)
 	               m->keep ? "" : " AND " DUCK_OP " = 0");
 }
 
-static int integer_bits(const struct xchg_column *c)
-{
-	return c->type == XCHG_TINYINT    ? 8
-	       : c->type == XCHG_SMALLINT ? 16
-	       : c->type == XCHG_INTEGER  ? 32
-	       : c->type == XCHG_BIGINT   ? 64
-	                                  : 0;
-}
-
-/* One value of all rows of a key; order: what tells which is the last. */
 static void add_value(struct merge *m, size_t i, const char *order)
 {
 	_cleanup_buf_ struct buf value = BUF_INIT(DUCK_SQL_MAX);
@@ -136,11 +126,6 @@ static void add_value(struct merge *m, size_t i, const char *order)
 	} else if (strcmp(how, "REPLACE_IF_NOT_NULL") == 0) {
 		add_name(&value, "arg_max(", name);
 		(void)buf_addf(&value, ", %s)", order);
-	} else if (strcmp(how, "SUM") == 0 && integer_bits(&m->columns->v[i])) {
-		/* Wraps around, as in StarRocks: an error would make the table unreadable. */
-		unsigned long long half = 1ULL << (integer_bits(&m->columns->v[i]) - 1);
-		add_name(&value, "((sum(", name);
-		(void)buf_addf(&value, ") + %llu) & %llu) - %llu", half, half - 1 + half, half);
 	} else if (strcmp(how, "SUM") == 0 && xchg_is_decimal256(&m->columns->v[i])) {
 		duck_ident(&value, name);
 		autofree char *text = duck_decimal256_text(&m->columns->v[i], buf_cstr(&value));

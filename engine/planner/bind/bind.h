@@ -43,10 +43,11 @@ enum { BIND_HAS_POLICIES = 1 };
 
 /* What replaces the checks of arithmetic, once a statement has overflowed. */
 enum {
-	BIND_WRAPS = 1,           /* integers wrap around, which changes no type */
+	/* Integers wrap around. Only for the stored expressions of tables, which reads of older files evaluate. Writes check them. */
+	BIND_WRAPS = 1,
 	BIND_WIDENS_INTEGERS = 2, /* abs() of a BIGINT and arithmetic on floor() get 128 bits */
 	BIND_WIDENS_DECIMALS = 4, /* narrowed decimals get their full precision */
-	BIND_UNCHECKED = BIND_WRAPS | BIND_WIDENS_INTEGERS | BIND_WIDENS_DECIMALS,
+	BIND_UNCHECKED = BIND_WIDENS_INTEGERS | BIND_WIDENS_DECIMALS,
 	/* For recursive columns that keep the type of their first part: */
 	BIND_WIDENS_CASTS = 8,   /* numbers get more integer digits, which changes no value */
 	BIND_IGNORES_CASTS = 16, /* the common type, as in a UNION */

@@ -557,7 +557,6 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 		           .ctes = map_new(row_free) };
 	warn_of_tables(&t);
 	struct typed_row row = { 0 };
-	t.has_narrow_abs = t.wraps && !t.widens_integers && bind_typed_may_hold_abs(NULL, q->node);
 	q->texts = map_new(free);
 	if (t.widens_decimals && catalog->fitting.any) {
 		bind_mark_widened(q->node, &catalog->fitting);

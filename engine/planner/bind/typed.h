@@ -35,8 +35,7 @@ struct typed {
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
 	struct map *ctes;                                     /* name to struct typed_row */
 	bool wraps, widens_integers, widens_decimals, raises; /* of struct bind_catalog */
-	bool has_narrow_abs; /* integers wrap around, and an abs() may still be widened */
-	bool strict;         /* the conversions of the expression at hand are checked (strict.h) */
+	bool strict; /* the conversions of the expression at hand are checked (strict.h) */
 	bool has_checks;
 	bool decimal256;               /* more than a literal has that type */
 	bool widened_row;              /* a row expression got it only in case of an overflow */
@@ -198,8 +197,6 @@ bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct typ
 int bind_typed_orders(struct typed *t, json_t *orders);
 /* A sum of integers is a BIGINT that has 128 bits in DuckDB. e gets 64 if it may be one. */
 void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type type);
-/* Whether e may contain a result of abs(). q: NULL to ignore the columns of derived tables. */
-bool bind_typed_may_hold_abs(struct plan_query *q, json_t *e);
 /* typed_edges.c: like the next, for arguments at the edge of a function's domain. */
 bool bind_typed_edges(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_overload.c: what is one function to StarRocks and several to DuckDB. False: the table of functions says the rest. */

@@ -159,30 +159,28 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 	return result;
 }
 
-/* Integer results that are too large for DuckDB's check wrap around, as in StarRocks. */
-static void wrap(const struct typed_call *c, const char *op, struct types_type result)
+static void use_kernel(const struct typed_call *c, const char *kernel, struct types_type result)
 {
-	static const char *const names[] = { "+", "roost_plus",  "-", "roost_minus",
-		                             "*", "roost_times", "%", "roost_rest" };
-	if (!types_is_integer(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
-		return;
+	json_object_set_new(
+		c->e, "function_name",
+		json_sprintf("%s%s", kernel, result.kind == TYPES_LARGEINT ? "_large" : ""));
+	json_object_set_new(c->e, "is_operator", json_false());
+}
+
+/* After an overflow: gives an operation whose result does fit a form that DuckDB's check accepts. Returns whether it has one. */
+static bool avoid_overflow(const struct typed_call *c, const char *op, struct types_type result)
+{
 	if (result.origin.floored && result.kind >= TYPES_BIGINT) { /* 128 bits, like a sum */
 		if (*op == '*' || !c->t->catalog->is_row)
 			plan_cast(c->args[0], "HUGEINT");
-		return;
+		return true;
 	}
-	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {
-		if (strcmp(op, names[i]) != 0)
-			continue;
-		autofree char *name = xasprintf("%s%s", names[i + 1],
-		                                result.kind == TYPES_LARGEINT ? "_large" : "");
-		json_object_set_new(c->e, "function_name", json_string(name));
-		json_object_set_new(c->e, "is_operator", json_false());
-	}
+	if (*op == '%') /* of the least number by -1 */
+		use_kernel(c, "roost_rest", result);
+	return *op == '%';
 }
 
-/* Whether wrap() can turn an overflow into a value. */
-static bool may_wrap(const struct typed_call *c, const char *op, struct types_type result)
+static bool may_overflow(const struct typed_call *c, const char *op, struct types_type result)
 {
 	if (!types_is_integer(result) || !strchr("+-*%", *op))
 		return false;
@@ -203,14 +201,18 @@ struct types_type bind_typed_arithmetic(struct typed *t, json_t *e, struct types
 	const struct typed_call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) },
 		                      types, 2 };
 	struct types_type result = arithmetic_type(&c, op);
-	/* What would fit once it is widened must not wrap around before that. */
-	const bool awaits_widening =
-		(result.origin.floored && result.kind >= TYPES_BIGINT && !t->widens_integers) ||
-		(t->has_narrow_abs && bind_typed_may_hold_abs(t->q, e));
-	if (t->wraps && !awaits_widening)
-		wrap(&c, op, result);
+	if (!types_is_integer(result) || (t->widens_integers && avoid_overflow(&c, op, result)))
+		return result;
+	if (t->wraps && result.kind >= TYPES_BIGINT && strchr("+-*", *op))
+		use_kernel(&c,
+		           *op == '+'   ? "roost_plus"
+		           : *op == '-' ? "roost_minus"
+		                        : "roost_times",
+		           result);
+	else if (t->catalog->is_row)
+		t->has_checks |= may_overflow(&c, op, result);
 	else
-		t->q->may_wrap |= may_wrap(&c, op, result);
+		t->q->may_wrap |= may_overflow(&c, op, result);
 	return result;
 }
 

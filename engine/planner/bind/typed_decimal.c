@@ -98,7 +98,7 @@ static struct types_type sized(struct typed *t, struct types_type type, int digi
 	return type;
 }
 
-/* The operands are stolen. Up to 38 digits an overflow is NULL, as in StarRocks, unless ERROR_IF_OVERFLOW is set. */
+/* The operands are stolen. An overflow is always an error: planner/query/kernels.c adds the third argument where it is missing. */
 static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_type, json_t *b,
                         struct types_type b_type, struct types_type result)
 {

@@ -53,18 +53,3 @@ void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type 
 	                                  ast_walk(e, stop_at_sum, t->q, NULL) < 0))
 		plan_cast(e, "BIGINT");
 }
-
-/* So may a column of a derived table, and the parameter of a lambda. */
-static int stop_at_abs(void *query, json_t *node, struct err *err)
-{
-	const char *relation, *column;
-	(void)err;
-	return -(bind_is_one_of(ast_str(node, "function_name"), "abs") ||
-	         (query && ast_is(node, "COLUMN_REF") &&
-	          !(ast_column(node, &relation, &column) && plan_query_find(query, relation))));
-}
-
-bool bind_typed_may_hold_abs(struct plan_query *q, json_t *e)
-{
-	return ast_walk(e, stop_at_abs, q, NULL) < 0;
-}

@@ -165,6 +165,14 @@ static json_t *wide_sum_kernel(const json_t *call)
 	return ast_new_call2("roost_decimal_unpack", sum, ast_arg(text, 1));
 }
 
+/* The third argument makes an overflow an error instead of NULL. Stored digests are of the call without it. */
+static json_t *checked_quotient(const json_t *call)
+{
+	return ast_new_function(
+		ast_str(call, "function_name"),
+		json_pack("[o,o,o]", ast_arg(call, 0), ast_arg(call, 1), ast_new_int(1)));
+}
+
 /* For a call, a cast or a subquery whose operands are lowered. NULL: it stays. */
 static json_t *implementation(json_t *node, int level)
 {
@@ -179,6 +187,8 @@ static json_t *implementation(json_t *node, int level)
 	json_t *json = plan_exact_json(node, level);
 	if (json || !level)
 		return json;
+	if (str_starts(str_of(name), "roost_divide_") && ast_arg_count(node) == 2)
+		return checked_quotient(node);
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)
 		if (strcmp(name, k->name) == 0)
 			return call_kernel(k, node);

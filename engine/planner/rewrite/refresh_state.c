@@ -97,6 +97,15 @@ static uint64_t legacy_rows_id(const struct plan_table *t)
 	return shares_deletes(t) ? rewrite_legacy_id(&l, 0, t->n_objects) : plan_table_rows_id(t);
 }
 
+/* Before format 21, a product could wrap around and 15/03/24 was a date. Rows that may have such values must be computed again. */
+static int stop_at_corrected(void *query, json_t *node, struct err *err)
+{
+	const struct plan_query *q = query;
+	(void)err;
+	return -((q->may_wrap && data_is(node, "function_name", "*")) ||
+	         data_is(node, "function_name", "roost_time"));
+}
+
 /* UUIDs are stored apart, so that the digest is the one that 0.3.4 writes and expects. */
 static void digest(struct rewrite_view *v, uint64_t (*rows_id)(const struct plan_table *t))
 {
@@ -120,6 +129,8 @@ static void digest(struct rewrite_view *v, uint64_t (*rows_id)(const struct plan
 		json_array_append_new(what, json_pack("[I,I,I,o*]", (json_int_t)t->id,
 		                                      (json_int_t)schema, (json_int_t)rows, lake));
 	}
+	if (ast_walk(what, stop_at_corrected, v->def, NULL) < 0)
+		json_array_append_new(what, json_string("checked"));
 	autofree char *text = data_json_text(what);
 	v->of = (json_int_t)cache_range(0, text);
 }

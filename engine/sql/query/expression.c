@@ -53,7 +53,8 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	struct bind_catalog catalog = {
 		.table = row_table,
 		.arg = columns,
-		.overflow = BIND_UNCHECKED | (q->cx->overflow & BIND_AS_STORED),
+		.overflow = BIND_UNCHECKED | (q->cx->overflow & (BIND_AS_STORED | BIND_WRAPS)) |
+		            (lasting ? BIND_WRAPS : 0),
 		.has_checks = &q->has_checks,
 		.is_row = true,
 		.sketches = q->sketches,
@@ -282,6 +283,7 @@ int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, jso
 		strict.modes = defining_modes(cx, columns, c);
 		lenient.modes =
 			strict.modes & ~(unsigned)(SQL_MODE_ERROR_IF_OVERFLOW | SQL_MODE_STRICT);
+		lenient.overflow |= BIND_WRAPS;
 		if (generated_sql(&lenient, columns, c, &plain, err) < 0 ||
 		    generated_sql(&strict, columns, c, &checked, err) < 0)
 			return err_wrap(err, "generated column '%.200s'", data_text(c, "name"));

@@ -16,9 +16,8 @@ static const struct rule {
 	int pause_ms;      /* times the number of the retry */
 	unsigned overflow; /* what the next attempt adds; the row counts only if that is new */
 } rules[] = {
-	/* Checked arithmetic costs nothing, so a statement starts with it. Types change only if wrapping around has not helped. */
-	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WRAPS },
-	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_INTEGERS },
+	/* The usual types are faster, so a statement starts with them. */
+	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_INTEGERS },
 	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS },
 	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED },
 	{ RPC_CAUSE_DECIMAL_TRIAL, IN(QUERY), 64, 0, 0 },

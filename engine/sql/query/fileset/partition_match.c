@@ -208,7 +208,7 @@ int sql_partitions_match(const struct sql_query_context *cx, const char *db, con
 {
 	/* Partition expressions were bound in this mode, and only equal trees match. */
 	struct sql_query_context wrapping = *cx;
-	wrapping.overflow = BIND_UNCHECKED;
+	wrapping.overflow = BIND_UNCHECKED | BIND_WRAPS;
 	wrapping.policies = SQL_POLICIES_BYPASS;
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &wrapping, .err = err };
 	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
