@@ -266,14 +266,13 @@ def test_a_task_expires_beside_inserts(lake):
 
 def test_a_doubtful_time_is_not_silent(lake):
     t = Table(lake, "folder", "doubtful", 3)
-    for time in "'68.12.26'", "681226", "concat('68/12/', 26)":
-        lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({time})", "future time in 2068")
+    for time in "'68.12.26'", "681226", "concat('68/12/', 26)", "'15.03.26'", "150326":
+        lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({time})", "two-digit year")
     for time in "' 2015-03-26'", "20150326", "DATE '2015-03-26'":
         assert t.expire(time) == (0, ())
-    for time, count, reason in ("'15.03.26'", 0, "read as 2015"), ("now() + INTERVAL 1 DAY", 2, "in the future"):
-        expired, (warning,) = t.expire(time)
-        assert expired == count
-        assert reason in warning[2]
+    expired, (warning,) = t.expire("now() + INTERVAL 1 DAY")
+    assert expired == 2
+    assert "in the future" in warning[2]
 
 
 def test_refusals(lake):

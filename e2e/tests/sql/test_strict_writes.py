@@ -4,7 +4,7 @@ from decimal import Decimal
 
 import pymysql
 import pytest
-from engine_fixture import Engine
+from faults_fixture import Faulty
 
 AMOUNT = "CAST(v AS DECIMAL(18, 2))"
 SETUP = [
@@ -19,7 +19,7 @@ SETUP = [
 
 @pytest.fixture(scope="module")
 def engine():
-    with Engine(be=2) as e:
+    with Faulty(be=2) as e:
         yield e
 
 
@@ -117,6 +117,7 @@ def test_failed_conversion_fails_the_insert(sql, query):
     "SELECT a FROM kinds k LEFT JOIN converted c ON c.kind = k.kind AND is_number",
     "WITH c AS (SELECT * FROM converted) SELECT x.a FROM c x JOIN c y ON x.id = y.id JOIN kinds k ON k.kind = y.kind WHERE is_number",
     "SELECT TRY_CAST(v AS DECIMAL(18, 2)) FROM staging",
+    f"SELECT (coalesce(if(id > 1, 0, NULL), {AMOUNT}) + coalesce(if(id >= 2, 0, NULL), {AMOUNT})) / 2 FROM staging",
     "SELECT TRY(v + 0) FROM staging",
     f"/*+ SET_VAR(enable_insert_strict = false) */ INTO ledger SELECT {AMOUNT} FROM staging",
 ])
@@ -215,3 +216,18 @@ def test_float_column_refuses_a_literal_whose_cents_it_would_lose(sql):
                       "MERGE INTO t USING staging s ON s.id = t.id WHEN MATCHED THEN UPDATE SET f = 1234567.89"):
         assert "1234567.9; change the column to DOUBLE or DECIMAL" in error(sql, statement)
     assert sql("SELECT count(*) FROM t") == [(4,)]
+
+
+def test_two_digit_year_needs_a_format(engine, sql):
+    sql("CREATE TABLE t (day DATE, v STRING)")
+    sql("INSERT INTO t (v) VALUES ('15/03/24'), ('08:11:12'), ('soon')")
+    for statement in ("INSERT INTO t (day) VALUES ('15/03/24')", "UPDATE t SET day = v WHERE v LIKE '15%'",
+                      "INSERT INTO t (day) SELECT date_add(v, INTERVAL 1 DAY) FROM t WHERE v LIKE '15%'"):
+        assert "for column day" in error(sql, statement)
+    for query in ("SELECT CAST(v AS DATE) FROM t", "SELECT year('1.3.24')", "SELECT * FROM t WHERE v < DATE '2020-01-01'",
+                  "SELECT date_format(v, '%H') FROM t WHERE v LIKE '08%'"):
+        assert "two-digit year" in error(sql, query)
+    assert engine.stream_load(sql.db, "t", "15/03/24\tx")["Status"] == "Fail"
+    assert sql("SELECT count(TRY_CAST(v AS DATE)), count(TRY(year(v))), max(hour(nullif(v, '15/03/24'))) FROM t") == [(0, 0, 8)]
+    assert sql("SELECT CAST(v AS DATE) FROM t WHERE v = 'soon'") == [(None,)]
+    assert sql("SELECT year(str_to_date(v, '%d/%m/%y')) FROM t WHERE v LIKE '15%'") == [(2024,)]

@@ -20,7 +20,7 @@ TYPES = {
     "d": "DATE", "m": "DATETIME", "x": "VARCHAR(40)",
 }
 BITS = {"t": 8, "s": 16, "i": 32, "l": 64, "h": 128}
-TEXTS = ["", " ", "12", " 12 ", "-7", "12.4", "12.5", "abc", "1e3", "0", "true", "2024-01-31", "20240131", "24-1-31 10:11:12", "2023-02-29",
+TEXTS = ["", " ", "12", " 12 ", "-7", "12.4", "12.5", "abc", "1e3", "0", "true", "2024-01-31", "20240131", "2024-1-31 1:2:3", "2023-02-29",
          "99999999999999999999", "-128", "300", "+5", "0x10", "5.", "-0.5", "2024-01-31 10:11:12"]
 SEED = 11
 
@@ -64,8 +64,6 @@ def moment_of_text(text):
     if not m:
         return None
     parts = [int(p or 0) for p in m.groups()]
-    if len(m[1]) == 2:
-        parts[0] += 2000 if parts[0] < 70 else 1900
     try:
         return datetime.datetime(*parts)
     except ValueError:
@@ -309,7 +307,7 @@ ANSWERS = [
     ("CASE WHEN 1 = 1 THEN '6.5' ELSE 0 END, IF(1 = 2, 'x', 0), COALESCE(NULL, 4, '-')", ("6.5", "0", "4")),
     ("'12.4' = 12, '2.4' > 2, 12 IN ('12', '1.5'), '2024-01-31' = DATE '2024-01-31'", (0, 1, 1, 1)),
     ("CAST(TRUE AS STRING), CAST(0.5E0 AS STRING), CONCAT(1.50, '-', TRUE)", ("1", "0.5", "1.50-1")),
-    ("YEAR('20240131'), MONTH('24-5-6'), DATE('2024-01-31 10:00:00')", (2024, 5, datetime.date(2024, 1, 31))),
+    ("YEAR('20240131'), MONTH('2024-5-6'), DATE('2024-01-31 10:00:00')", (2024, 5, datetime.date(2024, 1, 31))),
     ("TIMESTAMPDIFF(MONTH, '2024-01-31', '2024-02-29'), TIMESTAMPDIFF(YEAR, '2024-02-29', '2025-03-01')", (0, 1)),
     ("DATE_DIFF('hour', '2024-01-02 01:59:00', '2024-01-01'), MONTHS_DIFF('2024-03-31', '2024-01-31')", (25, 2)),
     ("WEEK('2025-01-01'), WEEK('2025-01-01', 3), YEARWEEK('2024-12-31', 1)", (0, 1, 202501)),
@@ -378,15 +376,14 @@ def test_what_has_no_meaning_is_refused(engine, items, why):
         engine.sql(f"SELECT {items}", database="v")
 
 
-def test_whole_numbers_begin_again_from_below(engine):
+def test_whole_numbers_do_not_wrap_around(engine):
     top = 2 ** 63 - 1
     engine.sql("CREATE TABLE tops (k INT, n BIGINT, h LARGEINT) DISTRIBUTED BY HASH(k) BUCKETS 1", database="v")
     engine.sql(f"INSERT INTO tops VALUES (1, {top}, {2 ** 127 - 1}), (2, 5, 5)", database="v")
-    assert engine.sql("SELECT n + 1, n * 3, -n - 5, h + 1 FROM tops ORDER BY k", database="v") == (
-        (-top - 1, top - 2, top - 3, D(-2 ** 127)), (6, 15, -10, D(6)))
-    engine.sql("CREATE TABLE past (k INT, n BIGINT) DISTRIBUTED BY HASH(k) BUCKETS 1", database="v")
-    engine.sql("INSERT INTO past SELECT k, n + 1 FROM tops", database="v")
-    assert engine.sql("SELECT n FROM past ORDER BY k", database="v") == ((-top - 1,), (6,))
+    for value, small in ("n + 1", 6), ("n * 3", 15), ("-n - 5", -10), ("h + 1", 6):
+        assert engine.sql(f"SELECT {value} FROM tops WHERE k = 2", database="v") == ((small,),)
+        with pytest.raises(pymysql.MySQLError, match="Overflow"):
+            engine.sql(f"SELECT {value} FROM tops", database="v")
 
 
 def test_arrays_of_two_types_meet(engine):
@@ -539,7 +536,7 @@ def test_group_concat_puts_all_texts_together(engine):
 def test_what_is_put_into_a_column_is_converted(engine):
     engine.sql("CREATE TABLE into_it (k INT, n INT, c DECIMAL(5,1), d DATE, x VARCHAR(19)) DISTRIBUTED BY HASH(k) BUCKETS 1",
                database="v")
-    for row in ("1, '6', '6.55', '20240131', 7", "2, 2.9, 'x', '24-1-31', TRUE", "'3', '6.5', 6.25, NULL, 1.50"):
+    for row in ("1, '6', '6.55', '20240131', 7", "2, 2.9, 'x', '2024-1-31', TRUE", "'3', '6.5', 6.25, NULL, 1.50"):
         engine.sql(f"INSERT INTO into_it PROPERTIES ('strict_mode' = 'false') VALUES ({row})", database="v")
     engine.sql("INSERT INTO into_it (k, x) SELECT '4', d FROM into_it WHERE k = 1", database="v")
     day = datetime.date(2024, 1, 31)
@@ -581,7 +578,7 @@ def test_zones_are_converted_or_refused(engine):
 
 def test_a_kept_plan_is_for_literals_of_its_kind(engine):
     """The same statement with another text: what is a day, and what says one in another way or none."""
-    want = {"2024-01-31": 1, "24-1-31": 1, "20240131": 1, "2024-01-30": 0, "2024-01-31 00:00:00": 1, "2024-01-31 10:00:00": 0}
+    want = {"2024-01-31": 1, "2024-1-31": 1, "20240131": 1, "2024-01-30": 0, "2024-01-31 00:00:00": 1, "2024-01-31 10:00:00": 0}
     for _ in range(3):
         for text_, rows in want.items():
             assert len(engine.sql(f"SELECT k FROM v.border WHERE d = '{text_}'")) == rows, text_

@@ -1,5 +1,6 @@
 """ALTER TABLE that checks the stored rows: type changes and generated columns, alone and beside loads."""
 
+import contextlib
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -46,7 +47,7 @@ def refusal(sql, change):
     ("STRING", "LARGEINT", {str(2**127 - 1): str(2**127 - 1), str(-2**127): str(-2**127)}, [str(2**127)]),
     ("STRING", "DOUBLE", {"1.5e3": "1500", " .25 ": "0.25", "+5.": "5", "1e-999": "0"}, ["1e999", "nan"]),
     ("STRING", "FLOAT", {"-2.5E1": "-25"}, ["1e39"]),
-    ("STRING", "DATE", dict.fromkeys(("2024-02-29", "24-02-29", "20240229", "240229", "2024/2/29", "24/02/29"), "2024-02-29"),
+    ("STRING", "DATE", dict.fromkeys(("2024-02-29", "20240229", "2024/2/29"), "2024-02-29"),
      ["2023-02-29", "2024-02-29 10:00:00"]),
     ("STRING", "DATETIME", {"2024-02-29T10:00:01": "2024-02-29 10:00:01"}, ["2024-02-29 25:00:00"]),
     ("INT", "DATE", {"20240229": "2024-02-29"}, ["20241301"]),
@@ -194,14 +195,14 @@ def test_an_overflow_names_the_inputs(sql, kind):
     assert sql("SELECT g FROM t") == ["2.0"]
 
 
-@pytest.mark.parametrize(("old", "new", "value", "warns"), [
+@pytest.mark.parametrize(("old", "new", "value", "fails"), [
     ("STRING", "DATE", " 28/02/25", True), ("STRING", "DATETIME", "28-02-25 10:00:00", True), ("STRING", "DATE", "280225", True),
     ("INT", "DATE", "10225", True), ("STRING", "DATE", "2025/2/28", False), ("INT", "DATE", "20250228", False)])
-def test_a_two_digit_year_is_reported(sql, old, new, value, warns):
+def test_a_two_digit_year_is_refused(sql, old, new, value, fails):
     sql(f"CREATE TABLE t (k INT, day {old}) DUPLICATE KEY (k) {KINDS['local']}")
     sql(f"INSERT INTO t VALUES (1, '20240229'), (2, NULL), (3, '{value}')")
-    sql(f"ALTER TABLE t MODIFY COLUMN day {new}")
-    assert [f"'{value}'" in message for message in sql("SHOW WARNINGS")] == [True] * warns
+    with pytest.raises(pymysql.MySQLError, match=f"'{value}' does not convert") if fails else contextlib.nullcontext():
+        sql(f"ALTER TABLE t MODIFY COLUMN day {new}")
 
 
 def test_a_kept_default_is_not_rounded_silently(sql):

@@ -205,11 +205,19 @@ static bool read_parts(struct str s, int64_t p[PARTS])
 	return true;
 }
 
-bool types_time_of(struct str text, int64_t *ret)
+bool types_time_of_any_year(struct str text, int64_t *ret)
 {
 	int64_t p[PARTS] = { 0 };
 	struct str s = str_trim(text);
 	return s.len && is_digit(*s.p) && read_parts(s, p) && join(p, ret);
+}
+
+bool types_time_of(struct str text, int64_t *ret)
+{
+	enum { SHORT_YEAR = 2 };
+	struct str s = str_trim(text);
+	return digits(&s, SHORT_YEAR + 1, &(int64_t){ 0 }) > SHORT_YEAR &&
+	       types_time_of_any_year(text, ret);
 }
 
 bool types_time_of_number(int64_t number, int64_t *ret)

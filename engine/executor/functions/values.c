@@ -40,6 +40,22 @@ static bool time_of_text(const struct duck_vector *args, idx_t at, const struct 
 	return types_time_of(duck_text_at(args, at), &((int64_t *)out->data)[at]);
 }
 
+static bool checked_time(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
+{
+	/* The value is not quoted, because it may be of a table that only a view can read. */
+	return time_of_text(args, at, out) ||
+	       (types_time_of_any_year(duck_text_at(args, at), &(int64_t){ 0 }) &&
+	        duck_refuse("Cannot convert text with a two-digit year, such as 15/03/24, to a "
+	                    "date; use "
+	                    "str_to_date with its format, or CAST AS TIME for a time of day"));
+}
+
+/* For stored expressions, and the tasks of FEs below feature level 21. */
+static bool stored_time(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
+{
+	return types_time_of_any_year(duck_text_at(args, at), &((int64_t *)out->data)[at]);
+}
+
 static bool time_of_number(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	return types_time_of_number(((int64_t *)args->data)[at], &((int64_t *)out->data)[at]);
@@ -125,7 +141,9 @@ static const struct duck_function functions[] = {
 	{ "roost_real", real, DUCKDB_TYPE_DOUBLE, { TEXT } },
 	{ "roost_large", large, LARGE, { DUCKDB_TYPE_DOUBLE } },
 	{ "roost_boolean", boolean, DUCKDB_TYPE_BOOLEAN, { TEXT } },
-	{ "roost_time", time_of_text, DUCKDB_TYPE_TIMESTAMP, { TEXT } },
+	{ "roost_time", stored_time, DUCKDB_TYPE_TIMESTAMP, { TEXT } },
+	{ "roost_try_time", time_of_text, DUCKDB_TYPE_TIMESTAMP, { TEXT } },
+	{ "roost_checked_time", checked_time, DUCKDB_TYPE_TIMESTAMP, { TEXT } },
 	{ "roost_number_time", time_of_number, DUCKDB_TYPE_TIMESTAMP, { DUCKDB_TYPE_BIGINT } },
 	{ "roost_double_text", text_of_double, TEXT, { DUCKDB_TYPE_DOUBLE } },
 	{ "roost_float_text", text_of_float, TEXT, { DUCKDB_TYPE_FLOAT } },

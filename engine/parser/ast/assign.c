@@ -9,6 +9,21 @@
 
 #define LEAF "__leaf"
 
+static int try_time(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return data_is(node, "function_name", "roost_time")
+	               ? json_object_set_new(node, "function_name", json_string("roost_try_time"))
+	               : 0;
+}
+
+json_t *plan_tolerate_short_years(json_t *e)
+{
+	(void)ast_walk(e, try_time, NULL, NULL);
+	return e;
+}
+
 static bool has_fraction(struct types_type t)
 {
 	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE || (types_is_decimal(t) && t.scale);
@@ -50,6 +65,8 @@ json_t *plan_assign(json_t *value, struct types_type have, const char *type, con
 		want = types_of(types_sketch_stored(type, declared));
 	json_t *cast = ast_new_cast(rounded_for(value, &have, want), type);
 	plan_convert_cast(cast, have, want);
+	if (types_is_time(want) || want.nested)
+		(void)plan_tolerate_short_years(cast);
 	return want.kind == TYPES_JSON ? ast_new_call1("roost_json", cast) : cast;
 }
 

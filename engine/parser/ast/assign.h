@@ -9,6 +9,8 @@
 /* Key of a VALUES node until it is bound: [{name, type, declared, strict, counted}…], the columns that an INSERT stores it in. */
 #define PLAN_VALUES_TARGETS "targets"
 
+/* Makes the conversions in e give NULL for a text such as 15/03/24, which is otherwise an error. Returns e. */
+json_t *plan_tolerate_short_years(json_t *e);
 /* value is stolen; declared may be NULL. The result is NULL where the value does not fit. */
 json_t *plan_assign(json_t *value, struct types_type have, const char *type, const char *declared);
 /* A condition that is true where the conversion lost the value, and the message for it; NULL: that cannot happen. */

@@ -163,7 +163,7 @@ void bind_check(struct typed *t, json_t *e, json_t *operand, struct types_type f
 	_cleanup_json_ json_t *given = operand;
 	if (!given)
 		return;
-	_cleanup_json_ json_t *result = bind_without_checks(e);
+	_cleanup_json_ json_t *result = bind_without_checks(plan_tolerate_short_years(e));
 	const bool nested = to.nested && to.kind != TYPES_DECIMAL256;
 	autofree char *unused = NULL, *type = bind_typed_shown(to);
 	json_t *failed =

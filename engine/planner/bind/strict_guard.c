@@ -111,6 +111,20 @@ static void guard_conjunction(struct guard *g, json_t *e, bool only_true_counts)
 	}
 }
 
+/* DuckDB computes an operand in advance if the query repeats it.
+ * NOLINTNEXTLINE(misc-no-recursion) */
+static void guard_coalesce(struct guard *g, json_t *e)
+{
+	_cleanup_json_ json_t *tests = json_array();
+	DATA_EACH(operand, json_object_get(e, "children")) {
+		json_t *is_null = ast_new_compare("COMPARE_NOT_DISTINCT_FROM",
+		                                  bind_without_checks(operand), ast_new_null());
+		guard_expression(g, operand, false);
+		confine(g, operand, tests, NULL, NULL);
+		json_array_append_new(tests, is_null);
+	}
+}
+
 /* DuckDB computes an aggregate's arguments before it applies the FILTER. */
 static void guard_arguments(struct guard *g, json_t *call)
 {
@@ -135,6 +149,10 @@ static int guard_node(void *guard, json_t *node, struct err *err)
 	}
 	if (ast_is(node, "CONJUNCTION")) {
 		guard_expression(guard, node, false);
+		return AST_SKIP;
+	}
+	if (data_is(node, "type", "OPERATOR_COALESCE")) {
+		guard_coalesce(guard, node);
 		return AST_SKIP;
 	}
 	guard_arguments(guard, node);

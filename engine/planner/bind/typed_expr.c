@@ -23,6 +23,7 @@
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/strict.h"
+#include "engine/parser/ast/assign.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -338,7 +339,9 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 		return unify(t, TYPES_ONE_COLUMN, mark, items, n, ret);
 	if (strcmp(type, "OPERATOR_TRY") == 0) { /* without checks, a failed conversion is NULL */
 		plan_become(e, json_incref(items[0]));
-		return bind_typed_value(t, e, ret);
+		const int rc = bind_typed_value(t, e, ret);
+		(void)plan_tolerate_short_years(e);
+		return rc;
 	}
 	if (strstr(type, "EXTRACT") && n == 2)
 		return part(t, e, items, ret);
@@ -447,10 +450,11 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
-	_cleanup_json_ json_t *operand = data_get_bool(e, "try_cast", false)
-	                                         ? NULL
-	                                         : bind_check_operand(t, child, from, *ret);
+	const bool tries = data_get_bool(e, "try_cast", false);
+	_cleanup_json_ json_t *operand = tries ? NULL : bind_check_operand(t, child, from, *ret);
 	rc = convert_operand(t, e, from, ret);
+	if (tries && (types_is_time(*ret) || ret->nested))
+		(void)plan_tolerate_short_years(e);
 	if (rc == 0)
 		bind_check(t, e, TAKE_PTR(operand), from, *ret);
 	return rc;

@@ -143,8 +143,9 @@ static bool may_hold_time(const struct typed_call *c, size_t i)
 }
 
 /* 2026:01:02 is both a date and a time. In a column it stays a date, as before 0.4.1. */
-#define IS_DATE(s) \
-	"instr(" s ", ':') = 5 AND " s " BETWEEN '19' AND '21' AND roost_time(" s ") IS NOT NULL"
+#define IS_DATE(s)                                                                    \
+	"instr(" s ", ':') = 5 AND " s " BETWEEN '19' AND '21' AND roost_try_time(" s \
+	") IS NOT NULL"
 #define TIME_UNLESS(is_date, s) \
 	"roost_duration_micros(CASE WHEN " is_date " THEN NULL ELSE " s " END)"
 
@@ -161,9 +162,11 @@ static bool take_field(const struct typed_call *c, size_t i, const char *unit,
 	else if (c->types[i].kind == TYPES_TIME)
 		macro = xasprintf("(t) -> abs(t)%s", field_of_time(unit));
 	else if (may_hold_time(c, i))
-		macro = xasprintf("(s) -> coalesce(abs(%s)%s, CAST(date_part('%s', roost_time(s)) "
-		                  "AS BIGINT))",
-		                  TIME_UNLESS(IS_DATE("s"), "s"), field_of_time(unit), unit);
+		macro = xasprintf(
+			"(s) -> CASE WHEN %s IS NULL THEN CAST(date_part('%s', roost_time(s)) "
+			"AS BIGINT) ELSE abs(%s)%s END",
+			TIME_UNLESS(IS_DATE("s"), "s"), unit, TIME_UNLESS(IS_DATE("s"), "s"),
+			field_of_time(unit));
 	else
 		return false;
 	plan_become(c->e, sql_macro(macro, json_pack("[O]", c->args[i])));
@@ -181,10 +184,14 @@ static bool difference_of_texts(const struct typed_call *c, struct types_type *r
 			convert(c, i, TYPES_VARCHAR);
 	if (!may_hold_time(c, 1) || !may_hold_time(c, 2))
 		return false;
+	/* Not COALESCE, whose operands DuckDB may compute in advance: a time is an error as a date. */
+	const char *first = TIME_UNLESS(IS_DATE("a") " AND " IS_DATE("b"), "a");
 	autofree char *macro =
-		xasprintf("(a, b) -> coalesce((roost_duration_micros(b) - %s) // 1000000, "
-	                  "roost_units('seconds', roost_time(a), roost_time(b)))",
-	                  TIME_UNLESS(IS_DATE("a") " AND " IS_DATE("b"), "a"));
+		xasprintf("(a, b) -> CASE WHEN roost_duration_micros(b) - %s IS NOT NULL THEN "
+	                  "(roost_duration_micros(b) - %s) // 1000000 WHEN a IS NOT NULL AND b IS "
+	                  "NOT NULL THEN "
+	                  "roost_units('seconds', roost_time(a), roost_time(b)) END",
+	                  first, first);
 	plan_become(c->e, sql_macro(macro, json_pack("[O,O]", c->args[1], c->args[2])));
 	*ret = types_of(TYPES_BIGINT);
 	return true;

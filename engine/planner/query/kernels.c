@@ -8,6 +8,7 @@
 #include "engine/planner/query/correlated.h"
 #include "engine/planner/query/exact_json.h"
 #include "engine/planner/query/faults.h"
+#include "engine/catalog/state/level.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -187,6 +188,10 @@ static json_t *implementation(json_t *node, int level)
 	json_t *json = plan_exact_json(node, level);
 	if (json || !level)
 		return json;
+	if (strcmp(name, "roost_time") == 0 && level >= META_LEVEL_21)
+		return ast_new_call1("roost_checked_time", ast_arg(node, 0));
+	if (strcmp(name, "roost_try_time") == 0 && level < META_LEVEL_21)
+		return ast_new_call1("roost_time", ast_arg(node, 0));
 	if (str_starts(str_of(name), "roost_divide_") && ast_arg_count(node) == 2)
 		return checked_quotient(node);
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)

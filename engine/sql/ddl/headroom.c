@@ -23,9 +23,9 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
                      struct err *err)
 {
 	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
-	struct sql_query_context wraps = cx;
-	wraps.overflow = BIND_UNCHECKED | BIND_WIDENS_CASTS;
-	wraps.overflow |= BIND_KEEPS_QUOTED;
+	struct sql_query_context widest = cx;
+	widest.overflow = BIND_UNCHECKED | BIND_WIDENS_CASTS;
+	widest.overflow |= BIND_KEEPS_QUOTED;
 	if (sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0 ||
 	    widen_casts(cx, query, columns, ordinary, err) < 0)
 		return err->code;
@@ -35,7 +35,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 			continue;
 		if (!data_get_bool(json_array_get(ordinary, column_at), "is_tight", false))
 			continue;
-		if (!full && sql_query_describe(&wraps, query, NULL, NULL, &full, NULL, err) < 0)
+		if (!full && sql_query_describe(&widest, query, NULL, NULL, &full, NULL, err) < 0)
 			return err->code;
 		json_t *other = json_array_get(full, column_at);
 		const struct types_type wide = types_parse(data_text(other, "type"));

@@ -65,9 +65,8 @@ static bool holds(const struct xchg_column *from, const char *from_name,
 }
 
 #define BLANKS "[ ]*"
-#define DAY "([0-9]{2}|[0-9]{4})[-/][0-9]{1,2}[-/][0-9]{1,2}"
-#define PACKED_DAY "[0-9]{6}|[0-9]{8}"
-#define SHORT_YEAR "^" BLANKS "([0-9]{2}[-/]|[0-9]{1,6}" BLANKS "$)"
+#define DAY "[0-9]{4}[-/][0-9]{1,2}[-/][0-9]{1,2}"
+#define PACKED_DAY "[0-9]{8}"
 #define ISO_DAY "[0-9]{4}-[0-9]{2}-[0-9]{2}"
 #define TIME "[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?"
 
@@ -96,8 +95,8 @@ static int refuse(const struct modify *m)
 
 static int check_cast(struct modify *m)
 {
-	(void)buf_addf(&m->misfit, "%sCAST(%s AS %s) IS NULL", m->misfit.len ? " OR " : "", m->name,
-	               m->declared);
+	(void)buf_addf(&m->misfit, "%sTRY_CAST(%s AS %s) IS NULL", m->misfit.len ? " OR " : "",
+	               m->name, m->declared);
 	return 0;
 }
 
@@ -193,8 +192,10 @@ static int change_type(struct modify *m)
 	if (have.kind == TYPES_VARCHAR)
 		return change_from_text(m);
 	if (have.kind == TYPES_INT && want.kind == TYPES_DATE &&
-	    (!old->aggregate || strstr(old->aggregate, "REPLACE")))
+	    (!old->aggregate || strstr(old->aggregate, "REPLACE"))) {
+		(void)buf_addf(&m->misfit, "%s < 10000101", m->name); /* a two-digit year */
 		return change_by_expression(m);
+	}
 	if (have.kind == TYPES_DECIMAL256 || want.kind == TYPES_DECIMAL256)
 		return change_wide_decimal(m, have, want);
 	if (to.type == XCHG_VARCHAR && most && (from.type == XCHG_NESTED || most < SCALAR_TEXT_MAX))
@@ -331,10 +332,6 @@ int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_
 		                                        "type", m.declared, "condition",
 		                                        json_sprintf("%s IS NOT NULL AND (%s)",
 		                                                     m.name, buf_cstr(&m.misfit))));
-	if (rc == 0 && m.misfit.len && types_is_time(types_parse(m.type)))
-		json_object_set_new(
-			json_array_get(checks, json_array_size(checks) - 1), "short_year",
-			json_sprintf("CAST(%s AS STRING) REGEXP '" SHORT_YEAR "'", m.name));
 	buf_free(&m.misfit);
 	return rc < 0 ? rc : check_default(&m);
 }

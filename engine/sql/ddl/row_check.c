@@ -161,18 +161,6 @@ static const char *remedy(const struct scan *scan)
 	               : "its row has been overwritten, so run ALTER TABLE ... COMPACT first";
 }
 
-/* '15/03/24' converts, but may not mean 2015. */
-static int find_short_year(const struct scan *scan, const json_t *check, const char *shown)
-{
-	const char *condition = data_get_str(check, "short_year");
-	autofree char *value = NULL;
-	const int rc = condition ? select_one(scan, shown, condition, &value) : 0;
-	if (value)
-		json_object_set_new(scan->check->short_years, data_text(check, "column"),
-		                    json_string(value));
-	return rc;
-}
-
 static int check_conversion(const struct scan *scan, const json_t *check)
 {
 	_cleanup_buf_ struct buf shown = BUF_INIT(SQL_TEXT_MAX);
@@ -182,7 +170,7 @@ static int check_conversion(const struct scan *scan, const json_t *check)
 	if (rc == 0)
 		rc = select_one(scan, buf_cstr(&shown), data_text(check, "condition"), &value);
 	if (rc < 0 || !value)
-		return rc < 0 ? rc : find_short_year(scan, check, buf_cstr(&shown));
+		return rc;
 	return err_set(
 		scan->err, SQL_ERR(1292),
 		"Cannot change column '%.200s' to %.100s: the value '%s' does not convert; %s",
@@ -290,7 +278,6 @@ int sql_row_check_run(struct sql_row_check *c, const struct meta_table *t, const
 			                      json_pack("{s:s}", "column", next->columns[i].name));
 	if (rc < 0 || !json_array_size(checks))
 		return rc;
-	c->short_years = c->short_years ? c->short_years : json_object();
 	_cleanup_json_ json_t *files = unchecked_keys(c, t->id);
 	DATA_EACH(check, json_object_size(files) ? checks : NULL) {
 		rc = run_check((struct scan){ c, t,
@@ -347,12 +334,6 @@ int sql_row_check_settle(struct sql_row_check *c, const struct meta_table *t, st
 int sql_row_check_seal(const struct sql_row_check *c, const struct meta_table *t,
                        const json_t *checks, json_t *payload, struct err *err)
 {
-	for (void *at = json_object_iter(c->short_years); at;
-	     at = json_object_iter_next(c->short_years, at))
-		sql_warn(c->s, 1292,
-		         "Column '%.200s' had dates with a two-digit year, such as '%s'; they were "
-		         "read as year, month, day",
-		         json_object_iter_key(at), json_string_value(json_object_iter_value(at)));
 	DATA_EACH(check, checks)
 		if (json_object_get(check, "condition"))
 			return json_object_set_new(payload, "seen", json_integer(t->version));
@@ -376,6 +357,5 @@ void sql_row_check_clear(struct sql_row_check *c)
 		(void)meta_txn_abort(c->s->server->meta, c->pause, "its ALTER TABLE has ended",
 		                     &(struct err)ERR_INIT);
 	json_decref(c->passed);
-	json_decref(c->short_years);
 	*c = (struct sql_row_check){ .s = c->s };
 }

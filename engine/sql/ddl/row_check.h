@@ -9,8 +9,7 @@
 
 struct sql_row_check { /* starts zeroed but for s */
 	struct sql_session *s;
-	json_t *passed;      /* a set of files */
-	json_t *short_years; /* by column, a date to warn of */
+	json_t *passed; /* a set of files */
 	int rounds;
 	int64_t took_ms; /* the last of them */
 	int64_t pause;   /* the transaction that holds back writes, or 0 */
@@ -19,8 +18,8 @@ struct sql_row_check { /* starts zeroed but for s */
 void sql_row_check_clear(struct sql_row_check *c);
 
 enum { SQL_ROW_CHECK_OVERWRITTEN = 1, SQL_ROW_CHECK_AGAIN };
-/* One round, which covers at least t's version. payload: of alter_table. checks: [{column, type, condition, short_year?}…] for conversions, where the
- * condition is true for a value that does not convert, and short_year for one to warn of; {column} is appended for each new generated expression.
+/* One round, which covers at least t's version. payload: of alter_table. checks: [{column, type, condition}…] for conversions, where the
+ * condition is true for a value that does not convert; {column} is appended for each new generated expression.
  * Error 1292 names the column and a value. SQL_ROW_CHECK_OVERWRITTEN, with such a message: only rows fail that a compaction would remove. */
 int sql_row_check_run(struct sql_row_check *c, const struct meta_table *t, const json_t *payload,
                       json_t *checks, struct err *err);

@@ -29,7 +29,7 @@ static int evaluate_time(struct sql_session *s, const char *of_time, const char 
 	return evaluate(s, query, ret, err);
 }
 
-/* Scripts use a future time to keep only retain_last snapshots. With a two-digit year it is a misread day, as in '31.12.26'. */
+/* Scripts use a future time to keep only retain_last snapshots. A day such as 311226 can be read in three ways. */
 static int read_older_than(struct sql_session *s, const char *given, int64_t *ret_ms,
                            struct err *err)
 {
@@ -43,18 +43,10 @@ static int read_older_than(struct sql_session *s, const char *given, int64_t *re
 	if (!*ret_ms)
 		return err_set(err, SQL_ERR(1064),
 		               "older_than must be a DATETIME after 1970-01-01 00:00:00");
-	const bool future = *ret_ms > clock_real_ms();
-	if (guessed_year && future)
-		return err_set(err, SQL_ERR(1292),
-		               "older_than has a two-digit year and would be a future time in %d; "
-		               "write it as 'YYYY-MM-DD'",
-		               (int)guessed_year);
 	if (guessed_year)
-		sql_warn(s, 1292,
-		         "older_than has a two-digit year, which was read as %d; write it as "
-		         "'YYYY-MM-DD'",
-		         (int)guessed_year);
-	if (future)
+		return err_set(err, SQL_ERR(1292),
+		               "older_than has a two-digit year; write it as 'YYYY-MM-DD'");
+	if (*ret_ms > clock_real_ms())
 		sql_warn(s, 1292, "older_than is in the future, so it retains no snapshot");
 	return 0;
 }

@@ -16,6 +16,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/assign.h"
 #include "lib/data/json.h"
 
 static int row_table(void *columns, const char *db, const char *name, struct plan_table **ret,
@@ -94,10 +95,12 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	return bind_query(&catalog, db, text, TAKE_PTR(unbound), &q->attempt.bound, q->err);
 }
 
-static json_t *select_of(const struct sql_query *q, json_t *of)
+static json_t *select_of(const struct sql_query *q, json_t *of, bool lasting)
 {
 	_cleanup_json_ json_t *bound = plan_row_expression(
 		q->attempt.bound->scans, data_get(q->attempt.bound->node, "select_list.0"), of);
+	if (lasting) /* reads evaluate it, and must not fail */
+		(void)plan_tolerate_short_years(bound);
 	json_t *e = plan_lower(bound, meta_level(q->cx->server->meta));
 	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
 }
@@ -132,7 +135,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 	if (rc < 0)
 		return rc;
 	fit_sketch(q.attempt.bound, target);
-	*ret = select_of(&q, of);
+	*ret = select_of(&q, of, false);
 	return 0;
 }
 
@@ -140,7 +143,7 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 {
 	_cleanup_json_ json_t *of = json_array(), *types = NULL;
 	const json_t *bound = data_get(q->attempt.bound->node, "select_list.0");
-	_cleanup_json_ json_t *tree = select_of(q, of);
+	_cleanup_json_ json_t *tree = select_of(q, of, true);
 	_cleanup_json_ json_t *ddl = json_pack("[{s:s, s:O}]", "table", "t", "columns", columns);
 	autofree char *select = NULL;
 	if (sql_expression_check_level(tree, meta_level(q->cx->server->meta), q->err) < 0)
