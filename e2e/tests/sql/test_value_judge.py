@@ -38,6 +38,14 @@ def is_plain(t):
     return t.places == t.scale and not (t.exponent or t.narrowed or t.extended)
 
 
+def is_failed_cast(e):
+    return e.form.startswith("CAST(") and len(e.operands) == 1 and e.values.count(None) > e.operands[0].values.count(None)
+
+
+def has_failed_cast(e):
+    return is_failed_cast(e) or any(map(has_failed_cast, e.operands))
+
+
 def listed(expressions):
     return ", ".join(f"{e.sql} AS v{i}" for i, e in enumerate(expressions))
 
@@ -61,10 +69,21 @@ class Judge:
         self.cursor.execute(sql)
         return self.cursor.fetchall()
 
+    def write(self, sql, may_fail):
+        """A cast that fails in a write fails it. Without strict mode, the write stores what the query returns."""
+        try:
+            self.run(sql)
+        except pymysql.MySQLError as error:
+            if not may_fail or "Incorrect" not in str(error):
+                raise
+            self.run("SET enable_insert_strict = false")
+            self.run(sql)
+            self.run("SET enable_insert_strict = true")
+
     def check(self, sql, expected, before=()):
         try:
             for statement in before:
-                self.run(statement)
+                self.write(statement, any(map(has_failed_cast, expected)))
             rows = self.run(sql)
         except pymysql.MySQLError as error:
             if not any(e.fails for e in expected) or "out of range" not in str(error):
@@ -105,6 +124,13 @@ class Judge:
         while not (e := self.make.expression(may_fail=True, make=self.make.number)).fails:
             pass
         return self.check(f"SELECT {self.hint()} {e.sql} FROM t ORDER BY id", [e])
+
+    def failed_casts(self):
+        while not (is_failed_cast(e := self.make.expression()) and is_storable(e)):
+            pass
+        with pytest.raises(pymysql.MySQLError, match="Incorrect .* for column v"):
+            self.run(f"CREATE TABLE failed AS SELECT id, {e.sql} AS v FROM t")
+        return 1
 
     def operands_from(self, source, keep):
         """The outermost operations read their operands from a derived table, a view or a stored copy."""
@@ -181,7 +207,7 @@ class Judge:
 
 
 PLACES = {Judge.columns: 30, Judge.types: 10, Judge.constants: 12, Judge.derived: 10, Judge.aggregates: 10, Judge.view: 1, Judge.stored: 1,
-          Judge.insert: 1, Judge.errors: 5, Judge.scan: 6, Judge.filters: 3, Judge.sets: 5, Judge.joins: 5}
+          Judge.insert: 1, Judge.failed_casts: 1, Judge.errors: 5, Judge.scan: 6, Judge.filters: 3, Judge.sets: 5, Judge.joins: 5}
 
 
 @pytest.mark.timeout(3600)
