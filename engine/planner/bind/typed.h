@@ -193,6 +193,8 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
                                               struct types_type result);
 /* typed_kinds.c: like the next two, for a sketch, which DuckDB would treat as its bytes. */
 bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct types_type *ret);
+/* The type that a cast names. */
+struct types_type bind_typed_cast_type(struct typed *typed, const json_t *cast);
 /* Binds the entries of an ORDER BY. */
 int bind_typed_orders(struct typed *t, json_t *orders);
 /* A sum of integers is a BIGINT that has 128 bits in DuckDB. e gets 64 if it may be one. */

@@ -380,24 +380,6 @@ static int cases(struct typed *t, json_t *e, struct types_type *ret)
 	return rc < 0 ? rc : unify(t, TYPES_ONE_COLUMN, ast_take_trino_mark(e), results, n, ret);
 }
 
-static struct types_type written_type(struct typed *typed, const json_t *cast)
-{
-	const json_t *type = json_object_get(cast, "type_expr"),
-		     *args = json_object_get(type, "children");
-	int64_t precision = 10, scale = 0;
-	struct types_type t = types_parse(ast_str(type, "type_name"));
-	if (t.kind == TYPES_UNKNOWN)
-		return bind_typed_written(typed, type);
-	if (t.kind == TYPES_DECIMAL) {
-		(void)ast_int(json_array_get(args, 0), &precision);
-		(void)ast_int(json_array_get(args, 1), &scale);
-		bool wide = precision > TYPES_DECIMAL_MAX && precision <= TYPES_DECIMAL256_MAX &&
-		            scale >= 0 && scale <= precision;
-		t = (wide ? types_decimal256 : types_decimal)((int)precision, (int)scale);
-	}
-	return t;
-}
-
 /* The operand of the cast e has the type `from`, and *ret is the type that was written. */
 static int convert_operand(struct typed *t, json_t *e, struct types_type from,
                            struct types_type *ret)
@@ -449,7 +431,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 		return rc;
 	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
-	*ret = written_type(t, e);
+	*ret = bind_typed_cast_type(t, e);
 	const bool tries = data_get_bool(e, "try_cast", false);
 	_cleanup_json_ json_t *operand = tries ? NULL : bind_check_operand(t, child, from, *ret);
 	rc = convert_operand(t, e, from, ret);

@@ -1,4 +1,5 @@
 /* Types that DuckDB holds in another type: sketches, and sums of integers. */
+#include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/typed.h"
@@ -52,4 +53,22 @@ void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type 
 	if (type.kind == TYPES_BIGINT && ((t->widens_integers && type.origin.floored) ||
 	                                  ast_walk(e, stop_at_sum, t->q, NULL) < 0))
 		plan_cast(e, "BIGINT");
+}
+
+struct types_type bind_typed_cast_type(struct typed *typed, const json_t *cast)
+{
+	const json_t *type = json_object_get(cast, "type_expr"),
+		     *args = json_object_get(type, "children");
+	int64_t precision = 10, scale = 0;
+	struct types_type t = types_parse(ast_str(type, "type_name"));
+	if (t.kind == TYPES_UNKNOWN)
+		return bind_typed_written(typed, type);
+	if (t.kind == TYPES_DECIMAL) {
+		(void)ast_int(json_array_get(args, 0), &precision);
+		(void)ast_int(json_array_get(args, 1), &scale);
+		bool wide = precision > TYPES_DECIMAL_MAX && precision <= TYPES_DECIMAL256_MAX &&
+		            scale >= 0 && scale <= precision;
+		t = (wide ? types_decimal256 : types_decimal)((int)precision, (int)scale);
+	}
+	return t;
 }
