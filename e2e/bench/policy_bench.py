@@ -19,6 +19,7 @@ LOCAL = "PROPERTIES ('storage_volume' = 'local', 'replication_num' = '1')"
 RIGHTS = f"(login VARCHAR(64), entity VARCHAR(16)) DUPLICATE KEY (login) DISTRIBUTED BY HASH(login) BUCKETS 1 {LOCAL}"
 LISTED = re.compile(r"entity_code IN \(([^)]*)\)")
 
+EXEMPT = "is_role_in_session('unfiltered')"
 MINE = "FROM scopes WHERE login = current_user()"
 RANGE = "{c} BETWEEN {low} AND {high}"
 # Each form has its column, its condition, and the number of blocks of 50 cost centers to which each of three users is entitled.
@@ -31,10 +32,19 @@ def login(engine: scan_bench.Engine, user: str) -> Any:
     return engine.connect(user=user, database="ledger", autocommit=True, ssl_disabled=True).cursor()
 
 
+def logins(engine: scan_bench.Engine, user: str) -> tuple[Any, Any]:
+    """A session that the policies restrict, and one that they exempt."""
+    login(engine, "root").execute(f"GRANT unfiltered TO {user}")
+    restricted, exempt = login(engine, user), login(engine, user)
+    restricted.execute("SET ROLE db_admin")
+    exempt.execute("SET ROLE ALL")
+    return restricted, exempt
+
+
 def protect(root: Any, table: str, rights: str) -> None:
     root.execute(f"CREATE TABLE {rights} {RIGHTS}")
     root.execute(f"CREATE ROW ACCESS POLICY {rights} AS (e STRING) RETURNS BOOLEAN -> "
-                 f"e IN (SELECT entity FROM {rights} WHERE login = current_user())")
+                 f"{EXEMPT} OR e IN (SELECT entity FROM {rights} WHERE login = current_user())")
     root.execute(f"ALTER TABLE {table} ADD ROW ACCESS POLICY ledger.{rights} ON (entity_code)")
 
 
@@ -53,7 +63,6 @@ def cpu(engine: scan_bench.Engine, work: list[tuple[Any, str]]) -> float:
 
 
 def reports(args: argparse.Namespace, engine: scan_bench.Engine, users: monthend_bench.Users) -> str:
-    """Two catalogs have the same files, and only one has the policy."""
     root = login(engine, "root")
     protect(root, "guarded.d.iceberg", "rights")
     users.values["entities"] = users.chance.sample(users.values["entities"], 8)
@@ -61,14 +70,14 @@ def reports(args: argparse.Namespace, engine: scan_bench.Engine, users: monthend
     for i, entities in enumerate(users.values["entities"]):
         root.execute(f"CREATE USER reader{i} DEFAULT ROLE db_admin")
         root.executemany("INSERT INTO rights VALUES (%s, %s)", [(f"'reader{i}'@'%'", e.strip("'")) for e in entities.split(", ")])
-        sessions[entities] = login(engine, f"reader{i}")
+        sessions[entities] = logins(engine, f"reader{i}")
     decks = [[(sessions[found[1]], sql) for _, sql in users.draw("narrow", 50) if (found := LISTED.search(sql))]
              for _ in range(args.rounds + 2)]
-    written = [[(cursor, sql.format(journal="lake.d.iceberg")) for cursor, sql in deck] for deck in decks]
+    written = [[(exempt, sql.format(journal="lake.d.iceberg")) for (_, exempt), sql in deck] for deck in decks]
     implied = [[(cursor, re.sub(r" (AND|WHERE) " + LISTED.pattern, "", sql).format(journal="guarded.d.iceberg"))
-                for cursor, sql in deck] for deck in decks]
-    for (cursor, plain), (_, guarded) in zip(written[0] + written[1], implied[0] + implied[1], strict=True):
-        assert (cursor.execute(plain), cursor.fetchall()) == (cursor.execute(guarded), cursor.fetchall()), guarded
+                for (cursor, _), sql in deck] for deck in decks]
+    for (exempt, plain), (cursor, guarded) in zip(written[0] + written[1], implied[0] + implied[1], strict=True):
+        assert (exempt.execute(plain), exempt.fetchall()) == (cursor.execute(guarded), cursor.fetchall()), guarded
     scan_bench.await_idle([engine])
     sides = iter(written[2:]), iter(implied[2:])
     return ratio(args.rounds, lambda side: cpu(engine, next(sides[side])))
@@ -123,14 +132,15 @@ def form(args: argparse.Namespace, engine: scan_bench.Engine, number: int, name:
     root, (column, condition, blocks) = login(engine, "root"), FORMS[name]
     subquery = (f"EXISTS (SELECT 1 {MINE} AND {condition.format(c=column, low='low', high='high', pattern='pattern')})" if condition
                 else f"{column} IN (SELECT leaf FROM centers JOIN scopes USING (branch) WHERE login = current_user())")
-    root.execute(f"CREATE ROW ACCESS POLICY form{number} AS (center INT, code STRING) RETURNS BOOLEAN -> {subquery}")
+    root.execute(f"CREATE ROW ACCESS POLICY form{number} AS (center INT, code STRING) RETURNS BOOLEAN -> {EXEMPT} OR {subquery}")
     root.execute(f"ALTER TABLE guarded.d.postings ADD ROW ACCESS POLICY ledger.form{number} ON (center, code)")
     sides: list[list[tuple[Any, str]]] = [[], [], []]
     for i in range(3):
         literals = entitle(root, f"manager{number}_{i}", column, condition, range(i, 4 * blocks, 4))
-        cursor, answers = login(engine, f"manager{number}_{i}"), set()
+        sessions, answers = logins(engine, f"manager{number}_{i}"), set()
         for side, source in enumerate(("guarded.d.postings", f"lake.d.postings WHERE {literals}", f"lake.d.postings WHERE {subquery}")):
             sql = f"SELECT account, sum(least(amount, {2000 + 3 * number + side})) FROM {source} GROUP BY 1 ORDER BY 1"
+            cursor = sessions[side > 0]
             sides[side].append((cursor, sql))
             answers.add((cursor.execute(sql), cursor.fetchall()))
         assert len(answers) == 1, name
@@ -186,6 +196,7 @@ def main() -> None:
     data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
     with scan_bench.started(args, data, 0, "iceberg", 0) as engine:
         engine.add_catalog("guarded", engine.store_port())
+        login(engine, "root").execute("CREATE ROLE unfiltered")
         text = forms(args, engine) if args.forms else lists(args, engine, data)
     print(text)
     if args.out:

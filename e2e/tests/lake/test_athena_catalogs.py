@@ -348,7 +348,7 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
         lake.refused(statement, "Access denied", user=name)
     lake.sql(f"DELETE FROM {link}", user=name)
     assert lake.sql(f"SELECT n FROM aws.d.{name}") == ((2,),)
-    assert f"d.{name}" in protect(lake, f"to_{name}")
+    assert not protect(lake, f"to_{name}")
 
 
 def test_letters_that_only_glue_folds_keep_the_policies(lake):
@@ -372,6 +372,7 @@ def test_a_link_to_another_account_is_another_table(lake):
     partitioned(lake, "twin", ["twin/1"])
     protect(lake, "twin")
     partitioned(lake, "twin", ["twin/1", "twin/2"], account=OWNER["account"])
+    lake.double.tables[arn("twin", account=OWNER["account"])]["StorageDescriptor"] = storage("far_twin")
     lake.double.view("plain", "SELECT n FROM twin", {"n": "bigint"})
     lake.double.register(lake.double.tables[arn("plain")], account=OWNER["account"])
     for name, target in (("far_twin", abroad | {"Name": "twin"}), ("far_view", abroad | {"Name": "plain"}),

@@ -103,6 +103,12 @@ static uint64_t hash_of_table(const char *db, const char *name)
 	return hash_of("", key);
 }
 
+/* A policy that is attached under one name may protect a table under any other. */
+static uint64_t any_external_policy(void)
+{
+	return hash_of("", "");
+}
+
 /* Each half of a name's hash selects a slot. A change writes both, so the older one is closer to the name's last change. */
 static _Atomic int64_t *slot(struct meta *m, uint64_t hash, bool high)
 {
@@ -169,6 +175,8 @@ void meta_changes_note(struct meta *m, const json_t *command)
 		part = META_PART_PLACEMENT;
 	} else if (effect == EXTERNAL_TABLE) {
 		note_name(m, hash_of("", data_text(payload, "name")));
+		if (json_object_size(json_object_get(payload, "is")))
+			note_name(m, any_external_policy());
 		part = META_PART_TABLES;
 	} else if (effect == NAMED_TABLES && note_tables(m, payload)) {
 		part = META_PART_TABLES;
@@ -189,7 +197,9 @@ int64_t meta_part_changed(struct meta *m, enum meta_part part)
 
 int64_t meta_name_changed(struct meta *m, const char *db, const char *name)
 {
-	return or_global(m, last_change(m, hash_of_table(db, name)));
+	const int64_t own = last_change(m, hash_of_table(db, name)),
+		      shared = meta_is_external(db) ? last_change(m, any_external_policy()) : 0;
+	return or_global(m, MAX(own, shared));
 }
 
 int64_t meta_external_changed(struct meta *m, const char *db, const char *name)

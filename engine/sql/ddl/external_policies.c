@@ -2,6 +2,7 @@
 #include "engine/catalog/state/apply/guard.h"
 #include "engine/catalog/state/external_case.h"
 #include "engine/common/formats/field.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/fit.h"
@@ -101,6 +102,21 @@ static void warn_of_followers(struct sql_session *s, const char *column, const j
 	}
 }
 
+static void warn_of_aliases(struct sql_session *s, const struct sql_external *x)
+{
+	_cleanup_json_ json_t *aliases = sql_external_aliases(x);
+	DATA_EACH(alias, aliases) {
+		_cleanup_json_ json_t *d =
+			definition_of(s, data_text(alias, "db"), data_text(alias, "name"));
+		autofree char *db = meta_shown(xstrdup(data_text(alias, "db")));
+		if (d)
+			sql_warn(s, 1105,
+			         "Table '%.200s' keeps the policies of '%.200s.%.200s'; detach "
+			         "them under that name",
+			         x->name, db, data_text(alias, "name"));
+	}
+}
+
 /* Earlier schemas of a table that had a mask without field IDs still count. */
 static void note_field_ids(json_t *policies, const json_t *old, enum owner owner,
                            const struct lake_table *t)
@@ -130,12 +146,6 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 			err, SQL_ERR(1347),
 			"Cannot attach a policy to view '%.200s'; attach it to the view's tables",
 			name);
-	_cleanup_json_ json_t *target = x ? sql_external_target(x) : NULL;
-	if (target && sql_policies_attach_any(steps))
-		sql_warn(s, 1105,
-		         "'%.200s' is another name of table '%.200s.%.200s'; attach the policy "
-		         "there to protect all its names",
-		         name, meta_db_name(data_text(target, "db")), data_text(target, "name"));
 	const bool was_dropped = data_get_bool(old, "is.dropped", false);
 	_cleanup_json_ json_t *table =
 		json_pack("{s:s, s:o*, s:o*}", "db", db, "columns",
@@ -152,8 +162,12 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 	DATA_EACH(step, x ? steps : NULL)
 		if (data_get(step, "detach.column"))
 			warn_of_followers(s, data_text(step, "detach.column"), policies, x->table);
-	return store(s, db, name, old, policies,
-	             (was_dropped && !x ? DROPPED : 0) | (owner == NO_TABLE ? RESPELLED : 0), err);
+	if (store(s, db, name, old, policies,
+	          (was_dropped && !x ? DROPPED : 0) | (owner == NO_TABLE ? RESPELLED : 0), err) < 0)
+		return err->code;
+	if (x && steps && !sql_policies_attach_any(steps))
+		warn_of_aliases(s, x);
+	return x ? sql_external_record_identity(x, err) : 0;
 }
 
 int sql_policies_external_created(struct sql_session *s, const char *db, const char *name,

@@ -5,6 +5,7 @@
 #include "engine/catalog/lake/iceberg_alter.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/external_case.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/deny.h"
@@ -173,7 +174,8 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 		return rc;
 	if ((moves && sql_policies_copy_external(s, x->db, x->name, name, err) < 0) ||
 	    sql_policies_external_created(s, x->db, name, NULL, err) < 0 ||
-	    (moves && sql_policies_external_vacated(s, x->db, x->name, err) < 0))
+	    (moves && (sql_policies_external_vacated(s, x->db, x->name, err) < 0 ||
+	               sql_external_forget_identity(x, err) < 0)))
 		sql_warn(s, 1105,
 		         "The table was renamed; check its policies in "
 		         "information_schema.policy_references: %.300s",
@@ -193,8 +195,7 @@ int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct
 	_cleanup_json_ json_t *target = sql_external_target(x),
 			      *names = json_pack("[{s:s, s:s}, O*]", "db", x->db, "name", x->name,
 	                                         target);
-	if (target &&
-	    sql_protected_read(s, data_text(target, "db"), data_text(target, "name"), err) < 0)
+	if (sql_protected_aliases(s, x, err) < 0)
 		return err->code;
 	int rc = 0;
 	if (st->kind == SQL_STATEMENT_TRUNCATE_TABLE)

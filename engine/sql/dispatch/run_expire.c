@@ -81,9 +81,7 @@ int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *
 	x->m.wait.arg = s;
 	lake_forget(s->server->lake, lake_id(&name));
 	int rc = lake_open(s->server->lake, &x->m, &name, &x->table);
-	_cleanup_json_ json_t *target = rc == 0 ? sql_external_target(x) : NULL;
-	if (target &&
-	    sql_protected_read(s, data_text(target, "db"), data_text(target, "name"), err) < 0)
+	if (rc == 0 && sql_protected_aliases(s, x, err) < 0)
 		return err->code;
 	if (rc < 0 || (rc = lake_expire(x->table, &e)) < 0)
 		return sql_external_result(x, rc);

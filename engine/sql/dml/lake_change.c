@@ -12,7 +12,6 @@
 #include "engine/sql/query/external/lake_target.h"
 #include "engine/sql/query/fileset/marks.h"
 #include "engine/sql/query/insert_mode.h"
-#include "engine/sql/query/policy/fit.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/query/float_literals.h"
@@ -82,19 +81,10 @@ static int open_target(struct attempt *a)
 	return 0;
 }
 
-/* A resource link also has the policies of its target. Another engine may have renamed their columns. */
 static int find_policies(struct attempt *a)
 {
-	_cleanup_json_ json_t *target = sql_external_target(a->x), *more = NULL;
-	if (sql_policy_restrictions(&a->cx, a->x->db, a->x->name, &a->policies, a->err) < 0 ||
-	    (target && sql_policy_restrictions(&a->cx, data_text(target, "db"),
-	                                       data_text(target, "name"), &more, a->err) < 0))
+	if (sql_policy_external_restrictions(&a->cx, a->x, &a->policies, a->err) < 0)
 		return a->err->code;
-	if (a->policies)
-		(void)json_array_extend(a->policies, more);
-	else
-		a->policies = TAKE_PTR(more);
-	sql_policies_fit_external(a->policies, a->x->table->fields, a->x->table->metadata);
 	a->cx.policies = a->policies ? SQL_POLICIES_FILTER_TARGET : SQL_POLICIES_APPLY;
 	return 0;
 }

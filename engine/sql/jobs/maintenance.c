@@ -3,6 +3,7 @@
 #include "engine/common/background/pool.h"
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/meta.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/jobs/expiry.h"
 #include "engine/sql/jobs/replication.h"
 #include "engine/sql/jobs/trash.h"
@@ -60,6 +61,7 @@ static int64_t maintain_trash(void *server)
 {
 	sql_trash_maintenance(server);
 	sql_policies_pin_earlier(server);
+	sql_external_record_next_identity(server);
 	return POLL_MS;
 }
 

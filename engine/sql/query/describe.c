@@ -12,6 +12,7 @@
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/fileset/subset.h"
 #include "engine/sql/query/external/lake.h"
@@ -230,9 +231,8 @@ static int external_table(void *query, const char *db, const char *name, struct 
 		plan_table_free(TAKE_PTR(*ret));
 	/* Each run opens its tables again, but not its views. A cached lookup may have no plan that lists its tables. */
 	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
-	const json_t *target = rc == 0 ? json_object_get((*ret)->lake, SQL_LAKE_TARGET) : NULL;
-	if (target)
-		sql_depend_on_name(cx, data_text(target, "db"), data_text(target, "name"));
+	DATA_EACH(alias, rc == 0 ? json_object_get((*ret)->lake, SQL_LAKE_ALIASES) : NULL)
+		sql_depend_on_name(cx, data_text(alias, "db"), data_text(alias, "name"));
 	if (rc == 0 && ((*ret)->view || cx->lookup_depth))
 		sql_depend_on_rows(cx->dependencies,
 		                   &(struct coord_version){ (*ret)->id, (*ret)->version }, 1);
@@ -257,7 +257,8 @@ static int files_table(void *query, const char *text, struct plan_table **ret, s
 	autofree char *name =
 		xasprintf("FILES(%llx)", (unsigned long long)str_hash(str_of(text), 0));
 	int rc = sql_files_table(query, text, ret, err);
-	if (rc == 0 && (rc = bind_columns(query, "", name, *ret)) < 0)
+	if (rc == 0 && ((rc = sql_policy_check_files(query, *ret)) < 0 ||
+	                (rc = bind_columns(query, "", name, *ret)) < 0))
 		plan_table_free(TAKE_PTR(*ret));
 	return rc;
 }
@@ -445,17 +446,16 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	return rc;
 }
 
-/* The names include the targets of resource links, so that a materialized view has their policies. */
+/* The names include the other names of external tables, so that a materialized view has their policies. */
 static json_t *names_of(const struct plan_query *q)
 {
 	json_t *names = json_array();
 	for (size_t i = 0; i < q->n_tables; i++) {
 		autofree char *name = xasprintf("%s.%s", q->tables[i]->db, q->tables[i]->name);
 		json_array_append_new(names, json_string(name));
-		const json_t *target = json_object_get(q->tables[i]->lake, SQL_LAKE_TARGET);
-		if (target)
-			json_array_append_new(names, json_sprintf("%s.%s", data_text(target, "db"),
-			                                          data_text(target, "name")));
+		DATA_EACH(alias, json_object_get(q->tables[i]->lake, SQL_LAKE_ALIASES))
+			json_array_append_new(names, json_sprintf("%s.%s", data_text(alias, "db"),
+			                                          data_text(alias, "name")));
 	}
 	return names;
 }

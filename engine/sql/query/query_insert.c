@@ -232,14 +232,16 @@ static void add_op(json_t *output)
 	json_object_set_new(output, "op", json_true());
 }
 
-/* The statement has been checked only under the name of the resource link. */
-static int check_overwritten_target(const struct sql_query *q, const json_t *target)
+static int check_external_policies(const struct sql_query *q, const struct sql_insert *insert,
+                                   const struct sql_external *x)
 {
-	return target && q->cx->session
-	               ? sql_policy_unrestricted(q->cx->session, data_text(target, "db"),
-	                                         data_text(target, "name"),
-	                                         SQL_POLICY_ROWS | SQL_POLICY_MASKS, q->err)
-	               : 0;
+	_cleanup_json_ json_t *policies = NULL;
+	if (q->cx->session && sql_policy_external_restrictions(q->cx, x, &policies, q->err) < 0)
+		return q->err->code;
+	if (policies && insert->kind == META_TXN_OVERWRITE)
+		return sql_policy_deny(json_array_get(policies, 0), "use this operation on",
+		                       x->name, q->err);
+	return 0;
 }
 
 static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
@@ -257,7 +259,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	if (rc < 0)
 		return sql_external_result(x, rc);
 	_cleanup_json_ json_t *target = sql_external_target(x);
-	if (insert->kind == META_TXN_OVERWRITE && check_overwritten_target(q, target) < 0)
+	if (check_external_policies(q, insert, x) < 0)
 		return q->err->code;
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
 	struct insert in = { insert, json_object_get(output, "columns"),

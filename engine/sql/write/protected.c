@@ -1,6 +1,7 @@
 #include "engine/sql/write/protected.h"
 
 #include "engine/catalog/state/access/policy.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
 #include "engine/sql/session/session_priv.h"
@@ -21,6 +22,16 @@ static int check(struct sql_session *s, const char *db, const char *name, unsign
 int sql_protected_read(struct sql_session *s, const char *db, const char *name, struct err *err)
 {
 	return check(s, db, name, SQL_POLICY_ROWS | SQL_POLICY_MASKS, err);
+}
+
+int sql_protected_aliases(struct sql_session *s, const struct sql_external *x, struct err *err)
+{
+	_cleanup_json_ json_t *aliases = sql_external_aliases(x);
+	DATA_EACH(alias, aliases)
+		if (sql_protected_read(s, data_text(alias, "db"), data_text(alias, "name"), err) <
+		    0)
+			return err->code;
+	return 0;
 }
 
 static int check_show(struct sql_session *s, const struct sql_show *q, struct err *err)

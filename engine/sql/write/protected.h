@@ -10,6 +10,9 @@
 
 int sql_protected_statement(struct sql_session *s, const struct sql_statement *st, struct err *err);
 int sql_protected_read(struct sql_session *s, const char *db, const char *name, struct err *err);
+/* The same under the other names of an open external table. */
+struct sql_external;
+int sql_protected_aliases(struct sql_session *s, const struct sql_external *x, struct err *err);
 /* A load into a table with unique keys can replace hidden rows. request: {user, groups?, peer, db, table}. */
 int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err);
 int sql_protected_stream_load(struct sql_server *server, const json_t *request, struct err *err);

@@ -1,8 +1,10 @@
 #include "engine/sql/query/policy/policy.h"
 
+#include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/body.h"
@@ -135,12 +137,11 @@ static int dropped(const struct plan_table *t, struct err *err)
 
 json_t *sql_policies_of_external(struct meta *m, const struct plan_table *t)
 {
-	const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
 	json_t *all = json_array();
 	meta_policies_add(all, meta_policies_on(m, t->db, t->name));
-	if (target)
-		meta_policies_add(all, meta_policies_on(m, data_text(target, "db"),
-		                                        data_text(target, "name")));
+	DATA_EACH(alias, json_object_get(t->lake, SQL_LAKE_ALIASES))
+		meta_policies_add(
+			all, meta_policies_on(m, data_text(alias, "db"), data_text(alias, "name")));
 	if (!json_array_size(all))
 		json_decref(TAKE_PTR(all));
 	return all;
@@ -424,6 +425,44 @@ int sql_policy_restrictions(const struct sql_query_context *cx, const char *db, 
                             json_t **ret, struct err *err)
 {
 	return by_name(&(struct sql_query){ .cx = cx, .err = err }, db, name, BOTH_KINDS, ret);
+}
+
+int sql_policy_external_restrictions(const struct sql_query_context *cx,
+                                     const struct sql_external *x, json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *names = sql_external_aliases(x), *all = json_array();
+	json_array_insert_new(names, 0, json_pack("{s:s, s:s}", "db", x->db, "name", x->name));
+	DATA_EACH(name, names) {
+		_cleanup_json_ json_t *policies = NULL;
+		if (sql_policy_restrictions(cx, data_text(name, "db"), data_text(name, "name"),
+		                            &policies, err) < 0)
+			return err->code;
+		meta_policies_add(all, policies);
+	}
+	sql_policies_fit_external(all, x->table->fields, x->table->metadata);
+	*ret = json_array_size(all) ? TAKE_PTR(all) : NULL;
+	return 0;
+}
+
+int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t)
+{
+	if (mode_of(q) == SQL_POLICIES_BYPASS)
+		return 0;
+	_cleanup_json_ json_t *files = json_array();
+	for (size_t i = 0; i < t->n_objects; i++)
+		json_array_append_new(files, json_sprintf("%s/%s", data_text(t->s3, "bucket"),
+		                                          t->objects[i].key));
+	_cleanup_json_ json_t *names = meta_names_protecting_files(q->cx->server->meta, files);
+	DATA_EACH(name, names) {
+		_cleanup_json_ json_t *policies = NULL;
+		if (sql_policy_restrictions(q->cx, data_text(name, "db"), data_text(name, "name"),
+		                            &policies, q->err) < 0)
+			return q->err->code;
+		if (policies)
+			return sql_policy_deny(json_array_get(policies, 0), "read the files of",
+			                       data_text(name, "name"), q->err);
+	}
+	return 0;
 }
 
 int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name, unsigned what,

@@ -15,15 +15,21 @@ int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *n
 /* The attachments (catalog/state/access/policy.h) that may hide something; NULL if there is none. */
 int sql_policy_restrictions(const struct sql_query_context *cx, const char *db, const char *name,
                             json_t **ret, struct err *err);
+/* The same for an open external table, under all its names and for its current columns. */
+struct sql_external;
+int sql_policy_external_restrictions(const struct sql_query_context *cx,
+                                     const struct sql_external *x, json_t **ret, struct err *err);
 /* Sets the error for an action, such as "insert into", that such an attachment rules out. */
 int sql_policy_deny(const json_t *policy, const char *action, const char *table, struct err *err);
 
-/* Returns the attachments of an external table, with those of its resource link's target, or NULL. The caller holds the read lock. */
+/* Returns the attachments of an external table, with those of its other names, or NULL. The caller holds the read lock. */
 json_t *sql_policies_of_external(struct meta *m, const struct plan_table *t);
 
 struct sql_query;
 /* Adds the policies to a query's catalog. */
 void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog);
+/* Denies FILES() if it has a file in the location of an external table whose policies restrict the user. */
+int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t);
 /* Adds the folded "body" to a resolved attachment, unless it hides nothing. */
 int sql_policy_resolve(struct sql_query *q, json_t *policy);
 /* Resolves the entitlements in the WHERE clause of a view that depends on the user, if that is cheap. */

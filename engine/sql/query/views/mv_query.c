@@ -5,6 +5,7 @@
 #include "engine/planner/normalize/normalize.h"
 #include "engine/planner/query/rename.h"
 #include "engine/planner/query/rules.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/binding.h"
@@ -79,11 +80,11 @@ static int check_recorded_tables(const struct sql_query *q, const struct rewrite
 	const struct meta_table view = { .properties = v->properties };
 	for (size_t i = 0; i < v->def->n_tables; i++) {
 		const struct plan_table *t = v->def->tables[i];
-		const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
-		if (!meta_is_external(t->db) ||
-		    (meta_view_reads(&view, t->db, t->name) &&
-		     (!target ||
-		      meta_view_reads(&view, data_text(target, "db"), data_text(target, "name")))))
+		bool recorded = !meta_is_external(t->db) || meta_view_reads(&view, t->db, t->name);
+		DATA_EACH(alias, json_object_get(t->lake, SQL_LAKE_ALIASES))
+			recorded &= meta_view_reads(&view, data_text(alias, "db"),
+			                            data_text(alias, "name"));
+		if (recorded)
 			continue;
 		(void)err_set(
 			q->err, SQL_ERR(1213),

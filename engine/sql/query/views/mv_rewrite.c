@@ -1,5 +1,6 @@
 /* Which materialized views a query is answered from. */
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/query/external/identity.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/mv_priv.h"
@@ -20,10 +21,10 @@ static bool reads_no_other(const struct meta_table *view, const struct plan_quer
 		bool there = false;
 		for (size_t i = 0; i < q->n_scans && !there; i++) {
 			const struct plan_table *t = q->scans[i].table;
-			const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
-			there = is_called(name, t->db, t->name) ||
-			        (target && is_called(name, data_text(target, "db"),
-			                             data_text(target, "name")));
+			there = is_called(name, t->db, t->name);
+			DATA_EACH(alias, json_object_get(t->lake, SQL_LAKE_ALIASES))
+				there |= is_called(name, data_text(alias, "db"),
+				                   data_text(alias, "name"));
 		}
 		if (!there)
 			return false;

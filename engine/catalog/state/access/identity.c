@@ -1,0 +1,82 @@
+#include "engine/catalog/state/access/identity.h"
+
+#include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/meta_priv.h"
+#include "lib/data/json.h"
+
+struct wanted {
+	const char *key; /* The table's own definition has this name. */
+	const char *id, *location;
+	const json_t *paths; /* Any location that contains one of these matches. */
+};
+
+static bool contains_any(json_t *identities, const json_t *paths)
+{
+	for (void *at = paths ? json_object_iter(identities) : NULL; at;
+	     at = json_object_iter_next(identities, at)) {
+		const struct str location = data_str(json_object_iter_value(at));
+		DATA_EACH(path, location.len ? paths : NULL)
+			if (str_starts(data_str(path), location.p))
+				return true;
+	}
+	return false;
+}
+
+/* Until the leader has recorded the identities, the field IDs of an attachment show its table. */
+static bool has_field_ids_of(const json_t *is, const char *uuid)
+{
+	DATA_EACH(a, data_get_bool(is, "dropped", false) ? NULL : json_object_get(is, "policies"))
+		if (*uuid && data_is(a, "iceberg.uuid", uuid))
+			return true;
+	return false;
+}
+
+static bool is_model_of(const char *key, const char *temporary)
+{
+	return str_starts(str_of(temporary), key) &&
+	       str_starts(str_of(temporary + strlen(key)), META_DBT_INFIX);
+}
+
+static bool protects(const char *key, const json_t *is, const struct wanted *w)
+{
+	json_t *identities = json_object_get(is, "identities");
+	if (strcmp(key, w->key) == 0 || !json_array_size(json_object_get(is, "policies")))
+		return false;
+	if (is_model_of(key, w->key))
+		return true;
+	if (!identities)
+		return has_field_ids_of(is, w->id);
+	return json_object_get(identities, w->id) || json_object_get(identities, w->location) ||
+	       contains_any(identities, w->paths);
+}
+
+static json_t *find_names(struct meta *m, const struct wanted *w)
+{
+	json_t *names = json_array();
+	meta_rdlock(m);
+	json_t *all = json_object_get(m->state.definitions, META_EXTERNAL_POLICIES);
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
+		const json_t *is = json_object_get(json_object_iter_value(at), "is");
+		if (protects(json_object_iter_key(at), is, w))
+			json_array_append_new(names, json_pack("{s:s, s:s}", "db",
+			                                       data_text(is, "database"), "name",
+			                                       data_text(is, "table")));
+	}
+	meta_rdunlock(m);
+	return names;
+}
+
+/* A table without a UUID reads whatever files its location has, whereas Iceberg tables can share one. */
+json_t *meta_protecting_names(struct meta *m, const char *db, const char *name, const char *id,
+                              const char *location)
+{
+	autofree char *key = meta_external_policies_key(db, name);
+	_cleanup_json_ json_t *paths =
+		strcmp(id, location) == 0 ? json_pack("[s]", location) : NULL;
+	return find_names(m, &(struct wanted){ key, id, location, paths });
+}
+
+json_t *meta_names_protecting_files(struct meta *m, const json_t *files)
+{
+	return find_names(m, &(struct wanted){ "", "", "", files });
+}
