@@ -1,4 +1,5 @@
 /* Attaches policies to tables, and detaches them. */
+#include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/access/protected_name.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/ddl/policies.h"
@@ -229,6 +230,33 @@ static int detach_from_name(struct sql_session *s, const json_t *d, const json_t
 	                          err);
 }
 
+/* Returns the commands that give a model's policies to the temporary tables that dbt has left, or is building. */
+static json_t *lending_commands(struct meta *m, const json_t *model)
+{
+	autofree char *prefix = xasprintf("%s" META_DBT_INFIX, data_text(model, "name"));
+	json_t *commands = json_array();
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t; (t = meta_next_stored(m, &at));) {
+		if (t->discarded_ts || !data_is(model, "db", t->db) ||
+		    !str_starts(str_of(t->name), prefix))
+			continue;
+		_cleanup_json_ json_t *lent = json_deep_copy(json_object_get(model, "policies")),
+				      *all = t->policies ? json_deep_copy(t->policies)
+		                                         : json_array();
+		DATA_EACH(a, lent)
+			meta_attachment_lend(a, t->name, data_text(model, "name"));
+		meta_policies_add(all, lent);
+		if (!t->view && json_array_size(all) > json_array_size(t->policies))
+			json_array_append_new(commands, json_pack("{s:s, s:s, s:I, s:[], s:O}",
+			                                          "db", t->db, "name", t->name,
+			                                          "ts", (json_int_t)clock_real_ms(),
+			                                          "steps", "policies", all));
+	}
+	meta_rdunlock(m);
+	return commands;
+}
+
 static int change_internal(struct sql_session *s, const struct sql_statement *st, const char *db,
                            struct err *err)
 {
@@ -236,7 +264,17 @@ static int change_internal(struct sql_session *s, const struct sql_statement *st
 	if (name && !sql_policies_attach_any(st->steps))
 		return detach_from_name(s, name, st->steps, err);
 	_cleanup_json_ json_t *table = definition_of(s, s->binding, db, st->name, err);
-	return change_table(s, s->binding, table, st->steps, err);
+	if (change_table(s, s->binding, table, st->steps, err) < 0)
+		return err->code;
+	_cleanup_json_ json_t *commands = lending_commands(s->server->meta, table);
+	DATA_EACH(command, commands) {
+		const int rc = meta_submit(s->server->meta, META_ALTER_TABLE, json_incref(command),
+		                           NULL, err);
+		if (rc < 0 && rc != SQL_ERR(1146))
+			return err_wrap(err, "Could not attach the policies to '%.200s' too",
+			                data_text(command, "name"));
+	}
+	return 0;
 }
 
 int sql_run_table_policies(struct sql_session *s, const struct sql_statement *st,

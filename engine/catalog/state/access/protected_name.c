@@ -2,6 +2,7 @@
 
 #include <openssl/sha.h>
 
+#include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/state.h"
@@ -140,6 +141,40 @@ static json_t *bequest(struct meta_state *s, const struct meta_table *t, json_t 
 	return all;
 }
 
+static void inherit(struct meta_table *t, const json_t *attachments)
+{
+	if (json_array_size(attachments) && !t->policies)
+		t->policies = json_array();
+	meta_policies_add(t->policies, attachments);
+}
+
+/* A temporary table of dbt has its model's policies. Like the second table of a SWAP, its name then follows the model. */
+static void inherit_from_model(struct meta_state *s, struct meta_table *t)
+{
+	for (const char *at = strstr(t->name, META_DBT_INFIX); at;
+	     at = strstr(at + 1, META_DBT_INFIX)) {
+		autofree char *name = xstrndup(t->name, (size_t)(at - t->name));
+		const struct meta_table *model = meta_state_table(s, t->db, name);
+		const json_t *vacant = find(s, t->db, name);
+		_cleanup_json_ json_t *dropped =
+			json_deep_copy(json_object_get(vacant, "policies"));
+		_cleanup_json_ json_t *all = bequest(s, t, dropped);
+		meta_policies_add(all, model ? model->policies : NULL);
+		DATA_EACH(a, all) {
+			meta_attachment_lend(a, t->name, name);
+			meta_attachment_spell(t, a);
+		}
+		inherit(t, all);
+	}
+}
+
+void meta_attachment_lend(json_t *attachment, const char *temporary, const char *model)
+{
+	(void)json_object_del(attachment, "moved");
+	json_object_update_new(
+		attachment, json_pack("{s:b, s:[s,s]}", "inherited", 1, "swap", temporary, model));
+}
+
 void meta_name_occupy(struct meta_state *s, struct meta_table *t)
 {
 	/* These describe another name, of which the table is a copy or which it had before. They must not weaken this one. */
@@ -147,6 +182,8 @@ void meta_name_occupy(struct meta_state *s, struct meta_table *t)
 		(void)json_object_del(a, "swap");
 		(void)json_object_del(a, "moved");
 	}
+	if (s->level >= META_LEVEL_21)
+		inherit_from_model(s, t);
 	const json_t *is = find(s, t->db, t->name);
 	if (!is)
 		return;
@@ -154,9 +191,7 @@ void meta_name_occupy(struct meta_state *s, struct meta_table *t)
 	_cleanup_json_ json_t *more = data_get_int(is, "table_id", 0) == t->id
 	                                      ? NULL
 	                                      : bequest(s, t, json_object_get(is, "policies"));
-	if (json_array_size(more) && !t->policies)
-		t->policies = json_array();
-	meta_policies_add(t->policies, more);
+	inherit(t, more);
 	autofree char *key = meta_protected_name_key(t->db, t->name);
 	forget(s, META_PROTECTED_NAME, key);
 }

@@ -14,6 +14,8 @@
 
 /* Returns the malloc'd name of the definition. The call needs no lock. */
 char *meta_protected_name_key(const char *db, const char *name);
+/* Makes a copy of a model's attachment that of one of dbt's temporary tables. The call needs no lock. */
+void meta_attachment_lend(json_t *attachment, const char *temporary, const char *model);
 
 /* Commands call the following functions. This one protects a name, and must run before its table loses it. A NULL name means all names in the
  * database. */
