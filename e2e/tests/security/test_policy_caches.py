@@ -36,6 +36,9 @@ class Books(Store):
                           "ALTER TABLE t ADD ROW ACCESS POLICY p ON (entity)", *(f"GRANT SELECT ON TABLE t TO {user}" for user in RIGHTS)):
             self.sql(statement)
 
+    def let_root_write(self, entity):
+        self.sql(f"INSERT INTO rights VALUES (current_user(), '{entity}')")
+
     def counter(self, name):
         with urllib.request.urlopen(self.metrics, timeout=10) as answer:
             return int(re.search(rf"^{name} (\d+)", answer.read().decode(), re.M)[1])
@@ -110,6 +113,7 @@ def test_a_waiting_query_reads_no_new_rows_with_old_entitlements(engine, relatio
         return [row["State"] for row in s.show("SHOW RUNNING QUERIES") if row["ResourceGroupId"] == s.db]
 
     s, query = Books(engine), f"SELECT max(n) FROM {relation} WHERE n > {{}}"
+    s.let_root_write("E1")
     s.sql("CREATE TABLE u AS SELECT n, concat('E', n) AS entity FROM TABLE(generate_series(0, 299)) g(n)")
     s.sql("CREATE VIEW personal AS SELECT * FROM u WHERE entity IN (SELECT entity FROM rights WHERE login = current_user())")
     s.sql("GRANT SELECT ON VIEW personal TO ada")
@@ -122,7 +126,7 @@ def test_a_waiting_query_reads_no_new_rows_with_old_entitlements(engine, relatio
             engine.wait("the group is full", lambda: "RUNNING" in states())
             waiting = pool.submit(s.sql, query.format(3), user="ada")
             engine.wait("the query waits", lambda: "PENDING" in states())
-            s.sql("DELETE FROM rights WHERE entity = 'E1'")
+            s.sql("DELETE FROM rights WHERE entity = 'E1' AND login <> current_user()")
             for table in "tu":
                 s.sql(f"INSERT INTO {table} (n, entity) VALUES (1000, 'E1')")
         finally:
@@ -132,6 +136,7 @@ def test_a_waiting_query_reads_no_new_rows_with_old_entitlements(engine, relatio
 
 def test_a_shared_result_follows_loads_and_settings(engine):
     s, query = Books(engine), "SELECT n FROM t ORDER BY n"
+    s.let_root_write("E1")
     assert [s.read("ada", query), s.read("bob", query, ", sql_select_limit = 3"), s.read("bob", query)] == [(99, 0), (2, 0), (99, 1)]
     s.sql("INSERT INTO t VALUES (1000, 'E1', '')")
     assert [s.read("bob", query), s.read("ada", query)] == [(1000, 0), (1000, 1)]

@@ -170,7 +170,7 @@ def test_restore(root, backup):
 
 
 def test_cluster_restore_and_restart(root):
-    root(LAKE_DATABASE, "CREATE TABLE lake.~.u WITH ROW ACCESS POLICY p ON (entity) AS SELECT 'FR' entity",
+    root(LAKE_DATABASE, "CREATE TABLE lake.~.u AS SELECT 'FR' entity", "ALTER TABLE lake.~.u ADD ROW ACCESS POLICY p ON (entity)",
          "BACKUP CLUSTER SNAPSHOT ~ TO r")
     with Faulty(be=1, cn=1) as other:
         other.sql(repository(root.engine))

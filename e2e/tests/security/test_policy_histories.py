@@ -155,9 +155,10 @@ def test_scripts_drop_a_policy_after_its_table(pay, t):
     pay.protect(t)
     pay(f"DROP TABLE {t}", f"CREATE TABLE {t} AS {RAW}", "DROP ROW ACCESS POLICY p")
     pay.fails(f"SELECT * FROM {t}", "p does not exist")
-    pay(f"DROP TABLE {t}", f"CREATE TABLE {t} AS {RAW}")
-    pay.fails(f"SELECT * FROM {t}", "p does not exist")
-    pay(ROW_POLICY, ATTACH.format(t))
+    pay(f"DROP TABLE {t}", f"CREATE TABLE {t} (id INT, entity STRING, salary INT)")
+    for statement in f"SELECT * FROM {t}", f"INSERT INTO {t} {RAW}":
+        pay.fails(statement, "p does not exist")
+    pay(ROW_POLICY, ATTACH.format(t), f"INSERT INTO {t} {RAW}")
     assert pay.seen(t) == PERMITTED
     pay(f"DROP TABLE {t} FORCE", "DROP ROW ACCESS POLICY p", "DROP MASKING POLICY m", f"CREATE TABLE {t} AS {RAW}")
     assert pay.seen(t) == ALL
@@ -185,7 +186,8 @@ def test_only_apply_lifts_an_inherited_policy(pay):
     pay("CREATE USER ~", "GRANT CREATE TABLE ON DATABASE ~ TO ~", "GRANT ALL ON ALL TABLES IN DATABASE ~ TO ~", MASK.format("weak", "v"),
         "GRANT APPLY ON MASKING POLICY weak TO ~", "DROP TABLE staff")
     pay.fails(DETACH.format("staff"), "APPLY", pay.db)
-    pay("CREATE TABLE staff (id INT, entity STRING, salary INT WITH MASKING POLICY weak)", f"INSERT INTO staff {RAW}", user=pay.db)
+    pay("CREATE TABLE staff (id INT, entity STRING, salary INT WITH MASKING POLICY weak)", user=pay.db)
+    pay(f"INSERT INTO staff {RAW}")
     pay.fails("ALTER TABLE staff MODIFY COLUMN salary SET MASKING POLICY weak", "APPLY", pay.db)
     assert pay.seen("staff") == PERMITTED
     pay("ALTER MASKING POLICY weak SET BODY -> v + 1")
@@ -346,3 +348,44 @@ def test_dropping_a_policy_does_not_open_a_table_that_cannot_be_read(pay):
     pay("DROP ROW ACCESS POLICY p")
     s3.put_object(**file, Body=metadata)
     pay.fails(f"SELECT * FROM {t}", "p does not exist")
+
+
+def test_policies_follow_the_identity_of_an_iceberg_table(pay):
+    e = pay.engine
+    pay(f"CREATE EXTERNAL CATALOG ~ PROPERTIES ({properties(e.keys | e.glue_keys)})")
+    pay.protect("lake.~.staff")
+    pay(DETACH.format("lake.~.staff"))
+    assert [pay.seen("~.~.staff") for _ in range(3)] == [ALL] * 3
+    pay(ATTACH.format("lake.~.staff"))
+    assert pay.seen("~.~.staff") == PERMITTED
+    table = e.glue.get_table(DatabaseName=pay.db, Name="staff")["Table"]
+    kept = {key: table[key] for key in ("TableType", "Parameters", "StorageDescriptor")}
+    e.glue.create_table(DatabaseName=pay.db, TableInput=kept | {"Name": "moved"})
+    e.glue.delete_table(DatabaseName=pay.db, Name="staff")
+    pay("CREATE MATERIALIZED VIEW copy REFRESH DEFERRED MANUAL AS SELECT * FROM lake.~.moved", "REFRESH MATERIALIZED VIEW copy WITH SYNC MODE")
+    assert pay.seen("lake.~.moved") == pay.seen("copy") == PERMITTED and pay.seen("copy", "root") == ALL
+    for statement in f"INSERT OVERWRITE lake.~.moved {RAW}", f"INSERT INTO lake.~.moved {RAW}", "SELECT * FROM lake.~.`moved$files`":
+        pay.fails(statement, "1142")
+    files = f"FILES('path' = '{table['StorageDescriptor']['Location']}/data/*', 'format' = 'parquet', {properties(e.keys)})"
+    pay.fails(f"SELECT * FROM {files}", "1142.*read the files")
+    assert pay.seen(files, "root") == ALL
+    pay("DELETE FROM lake.~.moved WHERE true", user="mia")
+    pay(DETACH.format("lake.~.staff"))
+    assert pay.seen("lake.~.moved") == ALL[1:]
+
+
+def test_a_table_that_roost_renames_is_detached_under_its_new_name(pay):
+    pay.protect("lake.~.staff")
+    pay("ALTER TABLE lake.~.staff RENAME moved", DETACH.format("lake.~.moved"))
+    assert pay.seen("lake.~.moved") == ALL
+
+
+@PLACES
+def test_the_temporary_tables_of_dbt_follow_their_model(pay, t):
+    pay.protect(t)
+    pay(DETACH.format(t), f"CREATE TABLE {t}__dbt_backup AS {RAW}", ATTACH.format(t), f"CREATE TABLE {t}__dbt_tmp AS {RAW}")
+    assert pay.seen(f"{t}__dbt_backup") == pay.seen(f"{t}__dbt_tmp") == PERMITTED
+    pay(f"DROP TABLE {t}__dbt_tmp", DETACH.format(t), f"CREATE TABLE {t}__dbt_tmp AS {RAW}")
+    assert pay.seen(f"{t}__dbt_tmp") == ALL
+    pay(ATTACH.format(t), f"DROP TABLE {t}", f"CREATE TABLE {t}__dbt_other AS {RAW}")
+    assert pay.seen(f"{t}__dbt_other") == PERMITTED

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "engine/common/exec/row_checks.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/output/partition.h"
@@ -77,16 +78,40 @@ static void whole_select(struct duck_task *t, const json_t *output,
 	(void)buf_adds(sql, any ? ")" : "");
 }
 
+/* whole_select(), which fails at a row that does not pass a check. A filter could be moved to rows that are not written. */
+static void checked_select(const struct duck_stage *s, struct buf *sql)
+{
+	const json_t *checks = exec_row_checks(s->output);
+	if (!checks) {
+		whole_select(s->t, s->output, s->columns, sql);
+		return;
+	}
+	(void)buf_adds(sql, "SELECT * REPLACE (CASE");
+	DATA_EACH(check, checks) {
+		(void)buf_addf(sql, " WHEN CAST((%s) AS BOOLEAN) IS NOT TRUE THEN error(",
+		               data_text(check, "sql"));
+		duck_literal(sql, data_text(check, "message"));
+		(void)buf_addc(sql, ')');
+	}
+	(void)buf_adds(sql, " ELSE ");
+	duck_ident(sql, s->columns->v[0].name);
+	(void)buf_adds(sql, " END AS ");
+	duck_ident(sql, s->columns->v[0].name);
+	(void)buf_adds(sql, ") FROM (");
+	whole_select(s->t, s->output, s->columns, sql);
+	(void)buf_addc(sql, ')');
+}
+
 /* The same, with each key once when the table wants it so. */
 void duck_stage_rows(const struct duck_stage *s, struct buf *sql)
 {
 	const json_t *merge = data_get(s->output, "merge");
 	if (!merge || data_get_bool(merge, "unique", false)) {
-		whole_select(s->t, s->output, s->columns, sql);
+		checked_select(s, sql);
 		return;
 	}
 	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
-	whole_select(s->t, s->output, s->columns, &rows);
+	checked_select(s, &rows);
 	duck_merge_write(sql, s->columns, merge, buf_cstr(&rows));
 }
 

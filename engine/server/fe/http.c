@@ -55,9 +55,11 @@ static void audit(void *arg, const char *user, const char *peer, const char *db,
 static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
 {
 	struct sql_server *server = &((struct fe *)arg)->sql;
-	return sql_protected_stream_load(server, request, err) < 0
-	               ? err->code
-	               : sql_load_plan(server, request, answer, err);
+	json_t *checks = NULL;
+	if (sql_protected_stream_load(server, request, &checks, err) < 0)
+		return err->code;
+	(void)json_object_set_new(answer, "checks", checks);
+	return sql_load_plan(server, request, answer, err);
 }
 
 static int plan_scan(void *arg, const json_t *request, json_t *answer, struct err *err)

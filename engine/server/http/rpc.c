@@ -5,6 +5,7 @@
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/write_order.h"
+#include "engine/common/exec/row_checks.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "engine/cluster/nodes/resolve.h"
@@ -174,6 +175,7 @@ void front_load_begin(void *arg, struct http_req *r)
 		struct err ignored = ERR_INIT;
 		(void)meta_txn_abort(f->config.meta, b.txn, err.msg, &ignored);
 	}
+	exec_set_row_checks(b.output, json_object_get(answer, "checks"));
 	if (!b.txn && rc != -EBUSY)
 		audit_load(f, j, rq.label, rc < 0 ? rc : SQL_ERR(1064));
 	if (rc < 0)

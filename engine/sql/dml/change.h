@@ -75,6 +75,10 @@ void sql_change_expand_arguments(const struct meta_table *t, json_t *policies);
  * sql_policy_restrictions(). The catalog must not be locked. */
 int sql_change_check_policies(const struct sql_change *c, const json_t *statement,
                               const char *table, const json_t *policies, struct err *err);
+/* Makes the output check its rows against each row access policy whose arguments the change can set. */
+int sql_change_guard_output(const struct sql_change *c, const struct sql_query_context *cx,
+                            const json_t *statement, const char *table, const json_t *policies,
+                            json_t *output, struct err *err);
 /* Checks the change's expressions against the target's masks. `subset` is NULL except for an Iceberg target, whose extra columns are checked
  * too. */
 int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,

@@ -1,5 +1,6 @@
 /* What an UPDATE, DELETE or MERGE may do to a table whose policies restrict the user. */
 #include "engine/sql/dml/change.h"
+#include "engine/sql/query/policy/new_rows.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
@@ -18,8 +19,7 @@ void sql_change_expand_arguments(const struct meta_table *t, json_t *policies)
 	}
 }
 
-/* A new value of a mask's other arguments could reveal the column. */
-static bool assigns_argument(const json_t *statement, const json_t *mask)
+static bool assigns_argument(const json_t *statement, const json_t *policy)
 {
 	DATA_EACH(clause, json_object_get(statement, "clauses")) {
 		if (data_is(clause, "action", "UPDATE") && !data_get(clause, "columns.0"))
@@ -27,7 +27,7 @@ static bool assigns_argument(const json_t *statement, const json_t *mask)
 		DATA_EACH(assigned, data_is(clause, "action", "UPDATE")
 		                            ? json_object_get(clause, "columns")
 		                            : NULL) {
-			DATA_EACH(argument, json_object_get(mask, "inputs"))
+			DATA_EACH(argument, json_object_get(policy, "inputs"))
 				if (str_caseeqs(data_str(assigned), data_str(argument).p))
 					return true;
 		}
@@ -43,10 +43,22 @@ int sql_change_check_policies(const struct sql_change *c, const json_t *statemen
 		return sql_policy_deny(first, "rewrite the data files of", table, err);
 	if (c->by_key && (c->inserts || c->total))
 		return sql_policy_deny(first, "insert or change keys of", table, err);
+	/* A new value of a mask's other arguments could reveal the column. */
 	DATA_EACH(policy, policies)
 		if (json_object_get(policy, "column") && assigns_argument(statement, policy))
 			return sql_policy_deny(policy, "assign this column of", table, err);
 	return 0;
+}
+
+int sql_change_guard_output(const struct sql_change *c, const struct sql_query_context *cx,
+                            const json_t *statement, const char *table, const json_t *policies,
+                            json_t *output, struct err *err)
+{
+	_cleanup_json_ json_t *affected = json_array();
+	DATA_EACH(policy, policies)
+		if (c->inserts || assigns_argument(statement, policy))
+			json_array_append(affected, policy);
+	return sql_policy_guard_output(cx, affected, table, output, err);
 }
 
 int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,

@@ -119,6 +119,9 @@ static int build(struct attempt *a)
 	if (rc == 0 && a->policies)
 		rc = sql_change_check_policies(&a->plan, a->asked->statement, st->name, a->policies,
 		                               a->err);
+	if (rc == 0 && a->policies)
+		rc = sql_change_guard_output(&a->plan, &a->cx, a->asked->statement, st->name,
+		                             a->policies, a->output, a->err);
 	a->plan.session = a->cx.session;
 	a->plan.lenient = !sql_session_bool(a->cx.session, "enable_insert_strict");
 	return rc;

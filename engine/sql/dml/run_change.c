@@ -189,6 +189,9 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	if (rc == 0 && c->policies)
 		rc = sql_change_check_policies(&c->plan, c->statement, c->st->name, c->policies,
 		                               err);
+	if (rc == 0 && c->policies)
+		rc = sql_change_guard_output(&c->plan, cx, c->statement, c->st->name, c->policies,
+		                             txn->output, err);
 	if (rc == 0)
 		rc = locate_rows(c, cx, err);
 	if (rc < 0 || c->affected == 0)

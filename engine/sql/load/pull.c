@@ -1,5 +1,6 @@
 #include "engine/sql/load/pull.h"
 
+#include "engine/common/exec/row_checks.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/cluster/nodes/resolve.h"
 #include "engine/cluster/nodes/unwritable.h"
@@ -158,7 +159,8 @@ int sql_pull_check(struct sql_job *j, const char *table, json_t *clauses, struct
 	_cleanup_(sql_pull_release) struct sql_pull p = { .job = j,
 		                                          .table = table,
 		                                          .headers = sql_pull_headers(j, clauses) };
-	if (sql_protected_load(j->session, j->db, table, err) < 0)
+	_cleanup_json_ json_t *checks = NULL;
+	if (sql_protected_load(j->session, j->db, table, &checks, err) < 0)
 		return err->code;
 	return plan(&p, err) == SQL_PULL_FATAL ? (err->code = SQL_ERR(1064)) : 0;
 }
@@ -186,7 +188,8 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 		                                  .resolve_arg = server->cluster,
 		                                  .s3_json = server->s3_json,
 		                                  .s3_path = server->s3_path };
-	int rc = sql_protected_load(p->job->session, request.db, request.table, err);
+	_cleanup_json_ json_t *checks = NULL;
+	int rc = sql_protected_load(p->job->session, request.db, request.table, &checks, err);
 	if (rc == 0)
 		rc = meta_txn_begin(server->meta, &request, &p->txn, err);
 	if (!p->txn.txn) /* the catalog reports how a transaction ends */
@@ -203,6 +206,7 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 	if (rc == 0 && p->txn.table != p->table_id)
 		return err_set(err, SQL_ERR(1213), "Table '%s' was replaced during the load",
 		               p->table);
+	exec_set_row_checks(p->txn.output, checks);
 	p->report = json_object();
 	p->commit = json_pack("{s:I, s:[]}", "txn", (json_int_t)p->txn.txn, "pieces");
 	return rc;

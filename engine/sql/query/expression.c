@@ -139,6 +139,25 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 	return 0;
 }
 
+int sql_expression_text(const struct sql_query_context *cx, json_t *columns, const json_t *e,
+                        char **ret, struct err *err)
+{
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err };
+	const struct bind_catalog catalog = {
+		.table = row_table, .arg = columns, .overflow = BIND_UNCHECKED, .is_row = true
+	};
+	json_t *node = ast_new_select(json_pack("[o]", ast_alias(json_deep_copy(e), "value")),
+	                              ast_new_table("t"), NULL);
+	if (bind_query(&catalog, "none", "", node, &q.attempt.bound, err) < 0)
+		return err->code;
+	_cleanup_json_ json_t *of = json_array(), *tree = select_of(&q, of, false);
+	autofree char *select = NULL;
+	if (exec_deparse(cx->server->parser, tree, &select, err) < 0)
+		return err->code = SQL_ERR(1064);
+	*ret = xstrdup(select + strlen("SELECT "));
+	return 0;
+}
+
 static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 {
 	_cleanup_json_ json_t *of = json_array(), *types = NULL;

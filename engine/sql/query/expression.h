@@ -17,6 +17,9 @@ int sql_expressions_compile(struct sql_session *s, json_t *definition, struct er
 int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, const char *text,
                           const json_t *target /* the column that it fills, or NULL */,
                           json_t **ret, struct err *err);
+/* Returns DuckDB's text, malloc'd, for a parsed expression over the columns of a row. */
+int sql_expression_text(const struct sql_query_context *cx, json_t *columns, const json_t *e,
+                        char **ret, struct err *err);
 /* For a write under SQL_MODE_STRICT or ERROR_IF_OVERFLOW: maps the stored SQL of each generated column that can lose a value to SQL that
  * fails instead. The stored SQL stays lenient, because reads of older files evaluate it. */
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,

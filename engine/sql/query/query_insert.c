@@ -12,6 +12,7 @@
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/external/lake.h"
+#include "engine/sql/query/policy/new_rows.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/ast/assign.h"
@@ -233,7 +234,7 @@ static void add_op(json_t *output)
 }
 
 static int check_external_policies(const struct sql_query *q, const struct sql_insert *insert,
-                                   const struct sql_external *x)
+                                   const struct sql_external *x, json_t *output)
 {
 	_cleanup_json_ json_t *policies = NULL;
 	if (q->cx->session && sql_policy_external_restrictions(q->cx, x, &policies, q->err) < 0)
@@ -241,7 +242,7 @@ static int check_external_policies(const struct sql_query *q, const struct sql_i
 	if (policies && insert->kind == META_TXN_OVERWRITE)
 		return sql_policy_deny(json_array_get(policies, 0), "use this operation on",
 		                       x->name, q->err);
-	return 0;
+	return sql_policy_guard_output(q->cx, policies, x->name, output, q->err);
 }
 
 static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
@@ -259,7 +260,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	if (rc < 0)
 		return sql_external_result(x, rc);
 	_cleanup_json_ json_t *target = sql_external_target(x);
-	if (check_external_policies(q, insert, x) < 0)
+	if (check_external_policies(q, insert, x, output) < 0)
 		return q->err->code;
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
 	struct insert in = { insert, json_object_get(output, "columns"),
@@ -316,6 +317,18 @@ static bool may_reveal_stored(const struct sql_query *q, const struct sql_insert
 	       sql_may(q->cx->session, META_ON_ANY, in->db, in->table, META_MAY(SELECT), NULL) < 0;
 }
 
+/* UPDATE and MERGE have another mode if a policy restricts them, and add their own checks. */
+static int guard_new_rows(const struct sql_query *q, const struct sql_insert *in, json_t *output)
+{
+	_cleanup_json_ json_t *policies = NULL;
+	if (!q->cx->session || q->cx->policies != SQL_POLICIES_APPLY ||
+	    in->kind != META_TXN_APPEND || in->step)
+		return 0;
+	return sql_policy_restrictions(q->cx, in->db, in->table, &policies, q->err) < 0
+	               ? q->err->code
+	               : sql_policy_guard_output(q->cx, policies, in->table, output, q->err);
+}
+
 int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
                        const struct meta_txn_begun *txn, json_t **ret_answer)
 {
@@ -328,6 +341,8 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	    sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)
 		return q->err->code;
 	exec_check_overflow(txn->output, checks);
+	if (guard_new_rows(q, insert, txn->output) < 0)
+		return q->err->code;
 	if (insert->takes)
 		add_op(txn->output);
 	if (insert->subset && insert->subset->marking)

@@ -1,5 +1,6 @@
 /* Why an attempt of a query has failed, and what the next one does differently. session/retry.c has the limits. */
 #include "engine/scheduler/admit/admit.h"
+#include "engine/common/exec/row_checks.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
@@ -162,6 +163,15 @@ static int without_values(const struct sql_query *q, int rc)
 		err_set(q->err, rc, "Could not process the table's rows. " SQL_DETAILS_HIDDEN));
 }
 
+/* A worker reports every raised error in the same way, but a check has a message of its own. */
+static const char *failed_check(const struct sql_query *q)
+{
+	DATA_EACH(check, exec_row_checks(q->output))
+		if (strstr(q->err->msg, data_text(check, "message")))
+			return data_text(check, "message");
+	return NULL;
+}
+
 int sql_query_outcome(const struct sql_query *q, int rc)
 {
 	if (!q->attempt.run_failed)
@@ -169,6 +179,8 @@ int sql_query_outcome(const struct sql_query *q, int rc)
 	if (rc > 0)
 		rc = err_set(q->err, SQL_ERR(1105), "no worker could run the query: %.400s",
 		             q->err->msg);
+	else if (failed_check(q))
+		rc = err_set(q->err, SQL_ERR(1142), "%s", failed_check(q));
 	else
 		rc = without_values(q, rc);
 	if (q->err->cause == RPC_CAUSE_NONE && rc != SQL_ERR(1317))

@@ -6,6 +6,7 @@
 #include "engine/sql/session/background.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/query/policy/pin.h"
+#include "engine/sql/query/policy/new_rows.h"
 #include "engine/sql/query/policy/policy.h"
 #include "lib/data/json.h"
 
@@ -80,29 +81,49 @@ int sql_protected_statement(struct sql_session *s, const struct sql_statement *s
 	}
 }
 
-static bool may_replace_hidden_rows(struct meta *m, const char *db, const char *name)
+/* Returns a new array [{name, type, declared}…], or NULL if the table has no policies. */
+static json_t *protected_columns(struct meta *m, const char *db, const char *name, bool *ret_keyed)
 {
-	meta_rdlock(m);
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
 	const struct meta_table *t = meta_table(m, db, name);
-	const bool may = t && t->keys_type != META_KEYS_DUPLICATE && meta_table_policies(m, t);
-	meta_rdunlock(m);
-	return may;
+	if (!t || !meta_table_policies(m, t))
+		return NULL;
+	json_t *columns = json_array();
+	for (const struct meta_column *c = t->columns; c < t->columns + t->n_columns; c++)
+		json_array_append_new(columns, json_pack("{s:s, s:s, s:s}", "name", c->name, "type",
+		                                         c->type, "declared", c->declared));
+	*ret_keyed = t->keys_type != META_KEYS_DUPLICATE;
+	return columns;
 }
 
-int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err)
+int sql_protected_load(struct sql_session *s, const char *db, const char *name, json_t **ret_checks,
+                       struct err *err)
 {
-	return may_replace_hidden_rows(s->server->meta, db, name)
-	               ? sql_protected_read(s, db, name, err)
-	               : 0;
+	bool keyed = false;
+	_cleanup_json_ json_t *columns = protected_columns(s->server->meta, db, name, &keyed),
+			      *policies = NULL;
+	if (!columns)
+		return 0;
+	if (keyed)
+		return sql_protected_read(s, db, name, err);
+	const struct sql_query_context cx = sql_policy_context(s);
+	return sql_policy_restrictions(&cx, db, name, &policies, err) < 0
+	               ? err->code
+	               : sql_policy_row_checks(&cx, policies, name, columns, ret_checks, err);
 }
 
-int sql_protected_stream_load(struct sql_server *server, const json_t *request, struct err *err)
+int sql_protected_stream_load(struct sql_server *server, const json_t *request, json_t **ret_checks,
+                              struct err *err)
 {
 	const char *db = data_text(request, "db"), *name = data_text(request, "table");
-	if (!may_replace_hidden_rows(server->meta, db, name))
+	meta_rdlock(server->meta);
+	const bool has_policies = meta_policies_on(server->meta, db, name);
+	meta_rdunlock(server->meta);
+	if (!has_policies)
 		return 0;
 	_cleanup_(sql_session_freep) struct sql_session *s = sql_background_session(
 		server, data_text(request, "user"), data_text(request, "peer"));
 	sql_session_set_groups(s, json_object_get(request, "groups"));
-	return sql_protected_read(s, db, name, err);
+	return sql_protected_load(s, db, name, ret_checks, err);
 }

@@ -13,8 +13,11 @@ int sql_protected_read(struct sql_session *s, const char *db, const char *name, 
 /* The same under the other names of an open external table. */
 struct sql_external;
 int sql_protected_aliases(struct sql_session *s, const struct sql_external *x, struct err *err);
-/* A load into a table with unique keys can replace hidden rows. request: {user, groups?, peer, db, table}. */
-int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err);
-int sql_protected_stream_load(struct sql_server *server, const json_t *request, struct err *err);
+/* Authorizes a load, which in a table with unique keys can replace hidden rows. *ret_checks gets the checks of its rows
+ * (common/exec/row_checks.h), or stays NULL. request: {user, groups?, peer, db, table}. */
+int sql_protected_load(struct sql_session *s, const char *db, const char *name, json_t **ret_checks,
+                       struct err *err);
+int sql_protected_stream_load(struct sql_server *server, const json_t *request, json_t **ret_checks,
+                              struct err *err);
 
 #endif

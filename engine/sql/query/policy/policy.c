@@ -408,8 +408,7 @@ void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select)
 }
 
 /* == for statements ========================================================================================== */
-/* sql_session_context() would give the session another query ID. */
-static struct sql_query_context context_of(struct sql_session *s)
+struct sql_query_context sql_policy_context(struct sql_session *s)
 {
 	struct sql_query_context cx = { .server = s->server,
 		                        .session = s,
@@ -468,7 +467,7 @@ int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t
 int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name, unsigned what,
                             struct err *err)
 {
-	const struct sql_query_context cx = context_of(s);
+	const struct sql_query_context cx = sql_policy_context(s);
 	_cleanup_json_ json_t *policies = NULL;
 	if (by_name(&(struct sql_query){ .cx = &cx, .err = err }, db, name, what, &policies) < 0)
 		return err->code;

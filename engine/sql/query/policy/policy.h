@@ -9,6 +9,8 @@
 
 enum { SQL_POLICY_ROWS = 1, SQL_POLICY_MASKS = 2 };
 
+/* Returns a context for looking up entitlements. sql_session_context() would give the session another query ID. */
+struct sql_query_context sql_policy_context(struct sql_session *s);
 /* Succeeds if the table's policies of these kinds provably hide nothing from the session. */
 int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name, unsigned what,
                             struct err *err);

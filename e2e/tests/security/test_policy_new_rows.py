@@ -1,0 +1,105 @@
+"""A restricted user's new and changed rows must pass her row access policies."""
+import itertools
+
+import pymysql
+import pytest
+from faults_fixture import Faulty
+from lake_fixture import Lake, properties
+
+NUMBERS = itertools.count()
+MINE = "SELECT entity FROM rights WHERE login = current_user()"
+STORED = ((1, "DE"), (2, "FR"))
+MERGE = "MERGE INTO {t} AS t USING (SELECT {0} id, {1} entity) s ON t.id = s.id WHEN {2}"
+INSERTS, UPDATES = "NOT MATCHED THEN INSERT (id, entity) VALUES (s.id, s.entity)", "MATCHED THEN UPDATE SET entity = s.entity"
+
+
+class Cluster(Lake):
+    stream_load = Faulty.stream_load
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Cluster(be=2) as e:
+        e.sql(f"CREATE EXTERNAL CATALOG lake PROPERTIES ({properties(e.keys | e.glue_keys)})")
+        for statement in ("CREATE DATABASE d", "CREATE USER mia DEFAULT ROLE db_admin",
+                          """CREATE TABLE d.rights AS SELECT "'mia'@'%'" login, 'DE' entity UNION ALL SELECT "'mia'@'%'", 'AT'"""):
+            e.sql(statement)
+        yield e
+
+
+class Table:
+    def __init__(self, engine, definition="(id INT, entity STRING)", db="d", body=f"e IN ({MINE})", on="entity"):
+        self.engine, self.short = engine, f"t{next(NUMBERS)}"
+        self.name = f"{db}.{self.short}"
+        for statement in (f"CREATE TABLE {self.name} {definition}", f"INSERT INTO {self.name} (id, entity) VALUES {str(STORED)[1:-1]}",
+                          f"CREATE ROW ACCESS POLICY {self.short} AS (e STRING) RETURNS BOOLEAN -> current_role() = 'root' OR {body}",
+                          f"ALTER TABLE {self.name} ADD ROW ACCESS POLICY {self.short} ON ({on})"):
+            engine.sql(statement, database="d")
+
+    def write(self, statement, *values):
+        self.engine.sql(statement.format(*values, t=self.name), user="mia")
+
+    def refuses(self, statement, *values, why="cannot write this row"):
+        with pytest.raises(pymysql.MySQLError, match=f"1142.*{why}"):
+            self.write(statement, *values)
+
+    def rows(self):
+        return self.engine.sql(f"SELECT id, entity FROM {self.name} ORDER BY id")
+
+
+@pytest.mark.parametrize("db", ["d", "lake.d"])
+def test_inserts(engine, db):
+    t = Table(engine, db=db)
+    for entity in "'FR'", "NULL":
+        t.refuses("INSERT INTO {t} VALUES (3, 'DE'), (4, {})", entity)
+        t.refuses("INSERT INTO {t} SELECT n, if(n = 40000, {}, 'DE') FROM TABLE(generate_series(1, 50000)) g(n)", entity)
+        t.refuses(MERGE, 3, entity, INSERTS)
+    t.refuses("INSERT INTO {t} (id) VALUES (3)")
+    assert t.rows() == STORED
+    t.write("INSERT INTO {t} SELECT * FROM (VALUES (3, 'AT'), (5, 'FR')) v(id, entity) WHERE id = 3")
+    t.write(MERGE, 4, "'DE'", INSERTS)
+    assert t.rows() == (*STORED, (3, "AT"), (4, "DE"))
+
+
+@pytest.mark.parametrize(("db", "key"), [("d", ""), ("d", "PRIMARY KEY (id)"), ("lake.d", "")])
+def test_updates(engine, db, key):
+    t = Table(engine, f"(id INT, entity STRING) {key}", db)
+    t.refuses("UPDATE {t} SET entity = 'FR' WHERE true")
+    t.refuses(MERGE, 1, "'FR'", UPDATES)
+    assert t.rows() == STORED
+    t.write("UPDATE {t} SET entity = 'AT' WHERE true")
+    assert t.rows() == ((1, "AT"), (2, "FR"))
+    t.write(MERGE, 1, "'FR'", "MATCHED AND s.id = 1 THEN DELETE WHEN " + UPDATES)
+    assert t.rows() == ((2, "FR"),)
+
+
+def test_defaults_and_generated_columns_are_checked(engine):
+    t = Table(engine, "(id INT, entity STRING DEFAULT 'FR', country STRING AS left(entity, 2))", on="country")
+    t.refuses("INSERT INTO {t} (id) VALUES (3)")
+    t.refuses("UPDATE {t} SET entity = 'FR01' WHERE true")
+    t.write("INSERT INTO {t} VALUES (3, 'DE01')")
+    assert t.rows() == (*STORED, (3, "DE01"))
+
+
+def test_a_policy_that_cannot_be_checked_refuses_new_rows(engine):
+    t = Table(engine, body=f"EXISTS ({MINE} AND e LIKE entity GROUP BY entity)")
+    t.refuses("INSERT INTO {t} VALUES (3, 'FR')", why="cannot be checked")
+    t.write("UPDATE {t} SET id = 0 WHERE true")
+    assert t.rows() == ((0, "DE"), (2, "FR"))
+
+
+def test_stream_load(engine):
+    t = Table(engine)
+    refused = engine.stream_load("d", t.short, "3\tDE\n4\tFR\n", user="mia", max_filter_ratio="1")
+    assert (refused["Status"], t.rows()) == ("Fail", STORED) and f"policy 'd.{t.short}'" in refused["Message"]
+    assert engine.stream_load("d", t.short, "3\tDE\n4\tFR\n", user="mia", where="id = 3")["Status"] == "Success"
+    assert t.rows() == (*STORED, (3, "DE"))
+
+
+def test_a_load_job(engine):
+    t = Table(engine)
+    engine.s3.put_object(Bucket="lake", Key="upload/rows.csv", Body=b"3\tDE\n4\tFR\n")
+    engine.sql(f"LOAD LABEL d.job (DATA INFILE ('s3://lake/upload/rows.csv') INTO TABLE {t.short}) WITH BROKER ({properties(engine.keys)})",
+               user="mia")
+    engine.wait("the job fails", lambda: "cannot write this row" in str(engine.sql("SHOW LOAD FROM d WHERE LABEL = 'job'")))
+    assert t.rows() == STORED

@@ -1,0 +1,15 @@
+/* A new or changed row must pass the row access policies that restrict its writer. The writer checks that, after it has converted
+ * the values and computed the generated columns (common/exec/row_checks.h).
+ *
+ * Thread: the session's, without the catalog's lock. */
+#pragma once
+
+#include "engine/sql/session/query.h"
+
+/* Compiles the checks for a table with these columns: [{name, type}…]. `policies` comes from sql_policy_restrictions(), and may be NULL.
+ * Fails with error 1142 if a policy cannot be checked. */
+int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *policies,
+                          const char *table, json_t *columns, json_t **ret, struct err *err);
+/* Compiles them, and adds them to the output of a write. */
+int sql_policy_guard_output(const struct sql_query_context *cx, const json_t *policies,
+                            const char *table, json_t *output, struct err *err);
