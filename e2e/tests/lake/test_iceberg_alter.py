@@ -371,6 +371,9 @@ def test_privileges(lake):
     lake.sql("REVOKE reader FROM tom")
     t.refuses("RENAME toms", 5203, "EXPORT", user="tom")
     t.alter("RENAME regranted", user="tom")
+    lake.sql("CREATE TABLE rest.d.granted (k INT)")
+    lake.refused("ALTER TABLE rest.d.granted ADD COLUMN w INT", 5203, "ALTER", user="tom")
+    lake.sql("ALTER TABLE rest.d.regranted ADD COLUMN w INT", user="tom")
 
 
 def protected(lake, name):

@@ -5,6 +5,7 @@
 #include "engine/catalog/lake/iceberg_alter.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/external_case.h"
+#include "engine/catalog/state/level.h"
 #include "engine/sql/query/external/identity.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/session/authorize.h"
@@ -146,6 +147,19 @@ static int check_no_twin(struct sql_session *s, struct sql_external *x, const ch
 	return rc;
 }
 
+static int move_grants(struct sql_session *s, const struct sql_external *x, const char *to,
+                       struct err *err)
+{
+	if (!meta_level_reached(s->server->meta, META_LEVEL_21))
+		return 0;
+	json_t *command =
+		json_pack("{s:{s:s, s:s, s:s, s:b}}", "renamed", "db", x->db, "from", x->name, "to",
+	                  to, "any_case", meta_catalog_ignores_case(x->definition));
+	return sql_session_submit(s, META_GRANT, command, err) < 0
+	               ? err_wrap(err, "The table was renamed, but its grants could not be moved")
+	               : 0;
+}
+
 /* The new name has the policies before it has the table. It gets them again afterwards, in case one was attached meanwhile. */
 static int rename_table(struct sql_session *s, struct sql_external *x, const char *name,
                         struct err *err)
@@ -180,7 +194,7 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 		         "The table was renamed; check its policies in "
 		         "information_schema.policy_references: %.300s",
 		         err->msg);
-	return 0;
+	return move_grants(s, x, name, err);
 }
 
 /* == the statement =========================================================================================== */

@@ -1,6 +1,7 @@
 /* Users, roles and grants: their changes, and how a snapshot has them. */
 #include <errno.h>
 
+#include "engine/catalog/state/access/renamed_grants.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/access/account_status.h"
 #include "lib/base/buf.h"
@@ -427,8 +428,14 @@ static int find_grantee(struct meta_state *s, const json_t *p, struct meta_accou
 	return unknown(is_role, name, err);
 }
 
+/* From feature level 21, the payload may be {renamed} instead. */
 int meta_apply_grant(struct meta_state *s, const json_t *p, json_t **ret_result, struct err *err)
 {
+	if (json_object_get(p, "renamed")) {
+		meta_grants_follow_rename(s, json_object_get(p, "renamed"));
+		*ret_result = json_object();
+		return 0;
+	}
 	struct meta_account *a = NULL;
 	meta_grants grants = { 0 };
 	int rc = find_grantee(s, p, &a, err);
