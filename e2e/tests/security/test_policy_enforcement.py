@@ -317,3 +317,12 @@ def test_a_column_cannot_hide_a_parameter(engine, body):
                       f"CREATE MASKING POLICY q AS (entity STRING) RETURNS STRING -> if({body}, entity, '*')"):
         with pytest.raises(pymysql.MySQLError, match=r"1052.*'entity' is ambiguous"):
             s.sql(statement)
+
+
+@pytest.mark.parametrize("test", [f"entity IN ({MINE})", f"EXISTS ({MINE} AND t.entity LIKE entity GROUP BY entity)"])
+def test_a_row_that_a_view_hides_raises_no_error(engine, test):
+    s = books(engine, "TRUE")
+    s.sql("ALTER TABLE t DROP ALL ROW ACCESS POLICIES")
+    s.sql(f"CREATE VIEW mine AS SELECT id, amount FROM t WHERE {test}")
+    for condition in "assert_true(amount < 10)", "array_length(array_repeat(1, (amount - 1) * 100000000)) = 0", "exp(amount * 9) > 0":
+        assert s.sql(f"SELECT id FROM mine WHERE {condition}", user="ada", init_command="BEGIN") == ((1,),)

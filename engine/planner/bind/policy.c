@@ -18,8 +18,6 @@
 #include "lib/data/json.h"
 #include "lib/data/member.h"
 
-#define BARRIER_ROWS 1000000000000000
-
 struct protected_scan {
 	struct bind *b;
 	const struct plan_table *table;
@@ -262,7 +260,7 @@ static void derive(struct protected_scan *p, json_t *select, json_t *ref, bool b
 	json_t *inner = ast_new_select(items, json_copy(ref), inner_condition(p, select, barrier));
 	if (barrier) /* no optimizer moves an expression below a LIMIT */
 		json_array_append_new(json_object_get(inner, "modifiers"),
-		                      ast_new_limit(ast_new_int(BARRIER_ROWS), NULL));
+		                      ast_new_limit(ast_new_int(BIND_BARRIER_ROWS), NULL));
 	(void)ast_walk(select, read_derived, p, NULL);
 	json_object_clear(ref);
 	json_object_update_new(ref, ast_new_subquery(inner, p->derived));

@@ -4,6 +4,9 @@
 
 #include "engine/planner/bind/bind.h"
 
+/* A LIMIT of so many rows is a barrier. */
+#define BIND_BARRIER_ROWS 1000000000000000
+
 /* Resolves the names in the holder's "body", in place. `parameters` has an array of synonyms for each parameter. */
 int bind_policy_names(const struct bind_catalog *catalog, const char *db, const json_t *parameters,
                       json_t *holder, struct err *err);

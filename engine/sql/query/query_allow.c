@@ -59,7 +59,7 @@ int sql_query_allow(struct sql_query *q, const char *db, json_t *node)
 		rc = sql_allow(&allow, node, q->err);
 	record(q, &allow);
 	if (rc == 0 && q->in_view && reads & (SQL_READS_USER | SQL_READS_ROLES))
-		sql_policy_fold_view(q, db, node);
+		sql_policy_guard_view(q, db, node);
 	q->is_volatile |= rc == 0 && plan_tree_is_volatile(node);
 	return rc;
 }

@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/query/external/identity.h"
+#include "engine/planner/bind/policy.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/body.h"
@@ -390,7 +391,7 @@ void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog)
 	catalog->barriers = q->retry.barriers;
 }
 
-void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select)
+static void fold_view(struct sql_query *q, const char *db, json_t *select)
 {
 	const struct sql_query_context *of = q->cx;
 	json_t *where = json_object_get(select, "where_clause");
@@ -405,6 +406,23 @@ void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select)
 	(void)sql_fold_condition(
 		&(struct sql_fold){ q, &cx, .optional = true, .err = &(struct err)ERR_INIT },
 		where);
+}
+
+/* No optimizer moves an expression below a LIMIT. */
+void sql_policy_guard_view(struct sql_query *q, const char *db, json_t *select)
+{
+	json_t *modifiers = json_object_get(select, "modifiers");
+	bool limited = false;
+	fold_view(q, db, select);
+	DATA_EACH(modifier, modifiers)
+		limited |= data_is(modifier, "type", "LIMIT_MODIFIER");
+	if (limited || q->stored)
+		return;
+	if (q->retry.barriers)
+		json_array_append_new(modifiers,
+		                      ast_new_limit(ast_new_int(BIND_BARRIER_ROWS), NULL));
+	else
+		q->retry.policies.may_read_hidden = true;
 }
 
 /* == for statements ========================================================================================== */

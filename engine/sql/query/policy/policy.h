@@ -34,7 +34,7 @@ void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog)
 int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t);
 /* Adds the folded "body" to a resolved attachment, unless it hides nothing. */
 int sql_policy_resolve(struct sql_query *q, json_t *policy);
-/* Resolves the entitlements in the WHERE clause of a view that depends on the user, if that is cheap. */
-void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select);
+/* For a view that depends on the user: resolves the entitlements in its WHERE clause if that is cheap, and gives it a policy's barrier. */
+void sql_policy_guard_view(struct sql_query *q, const char *db, json_t *select);
 
 #endif
