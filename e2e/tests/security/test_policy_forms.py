@@ -134,3 +134,15 @@ def test_explain_lists_nothing_that_a_policy_excludes(engine):
     s.sql("ALTER TABLE t ADD ROW ACCESS POLICY p ON (name)")
     assert s.sql("SELECT * FROM t", user="two") == (("clerk",),)
     assert "chairman" not in str(s.sql("EXPLAIN SELECT * FROM t", user="two"))
+
+
+@pytest.mark.parametrize("condition", ["if(login = current_user(), person = n, FALSE)",
+                                       "person = n AND (login = current_user() OR n = 'clerk')"])
+def test_explain_lists_no_entitlement_of_another_user(engine, condition):
+    s = Store(engine)
+    s.sql("CREATE TABLE t AS SELECT 'clerk' AS name UNION ALL SELECT 'chairman'")
+    s.sql("""CREATE TABLE rights AS SELECT "'two'@'%'" AS login, 'clerk' AS person UNION ALL SELECT 'other', 'chairman'""")
+    s.sql(f"CREATE ROW ACCESS POLICY p AS (n STRING) RETURNS BOOLEAN -> EXISTS (SELECT 1 FROM rights WHERE {condition})")
+    s.sql("ALTER TABLE t ADD ROW ACCESS POLICY p ON (name)")
+    assert s.sql("SELECT * FROM t", user="two") == (("clerk",),)
+    assert "chairman" not in str(s.sql("EXPLAIN SELECT * FROM t", user="two"))

@@ -1,5 +1,6 @@
 #include "engine/sql/query/policy/fold.h"
 
+#include "engine/catalog/state/access/login.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/depth.h"
@@ -96,6 +97,23 @@ static int fold_terms(const struct sql_fold *f, const json_t *e, const json_t *c
 	return 0;
 }
 
+/* current_user() has become this string, and a test of roles one of a list. */
+static int stop_at_identity(void *user, json_t *node, struct err *err)
+{
+	(void)err;
+	return -(str_eqs(str_of(plan_constant(node, "STRING")), user) ||
+	         (data_is(node, "function_name", "list_contains") &&
+	          str_eqs(str_of(plan_constant(ast_argument(ast_argument(node, 0), 0), "STRING")),
+	                  "public")));
+}
+
+static bool tests_identity(const struct sql_fold *f, const json_t *terms)
+{
+	autofree char *user = xasprintf(META_USER, META_USER_ARG(f->cx->user));
+	_cleanup_json_ json_t *copy = json_deep_copy(terms);
+	return ast_walk(copy, stop_at_identity, user, NULL) < 0;
+}
+
 /* The terms read the protected row, and the common conditions select the user's entitlements. */
 static int fold_correlated(const struct sql_fold *f, json_t *e, const json_t *common,
                            const json_t *terms)
@@ -110,6 +128,9 @@ static int fold_correlated(const struct sql_fold *f, json_t *e, const json_t *co
 			plan_become(e, sql_condition_join(folded, true));
 		return 0;
 	}
+	/* The common conditions may then select other users' entitlements, which EXPLAIN would list. */
+	if (tests_identity(f, terms))
+		return 0;
 	_cleanup_(sql_template_release) struct sql_template t =
 		sql_template_of(ast_and(terms), f->parameters);
 	if (substitute(f, e, &t, variant_of(e, json_deep_copy(t.items), ast_and(common))) < 0)
