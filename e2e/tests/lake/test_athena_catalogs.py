@@ -445,7 +445,7 @@ def test_all_spellings_are_one_table(lake):
     lake.double.calls.clear()
     assert lake.sql("SELECT a.n, b.n FROM aws.d.ledger a, aws.D.Ledger b WHERE a.n = 2 AND b.n = 1") == ((2, 1),)
     assert lake.sql("SELECT sum(n) FROM aws.d.ledger WHERE n > 1 UNION ALL SELECT sum(n) FROM aws.d.Ledger ORDER BY 1") == ((2,), (3,))
-    assert lake.double.calls["GetTable"] == 1
+    assert lake.double.calls["GetTable"] == 2  # one for each statement
     lake.sql("CREATE USER bob")
     for granted in ("TABLE D.Ledger", "ALL TABLES IN DATABASE D"):
         lake.sql(f"GRANT SELECT ON {granted} TO bob", database="aws.d")

@@ -74,6 +74,7 @@ void lake_item_drop(struct lake_item *i)
 	json_decref(i->json);
 	json_decref(i->job);
 	json_decref(i->fields);
+	json_decref(i->properties);
 	lake_descriptions_free(i->descriptions);
 	avro_close(i->avro);
 	vec_free(&i->entries);
@@ -260,7 +261,7 @@ void lake_expire_aliases(struct lake *l, const struct lake_item *table)
 		if (i != table &&
 		    json_equal(uuid,
 		               json_object_get(json_object_get(i->json, "metadata"), "table-uuid")))
-			i->until_ms = 0;
+			i->until_ms = i->sent_us = 0;
 	pthread_mutex_unlock(&l->lock);
 }
 
@@ -305,24 +306,31 @@ int64_t lake_removals(struct lake *l)
 	return l->removals;
 }
 
+int lake_try_claim(struct lake *l, const char *key, struct metastore *m)
+{
+	const struct timespec until = clock_timespec(clock_real_ms() + WAIT_STEP_MS);
+	pthread_mutex_lock(&l->lock);
+	const bool mine = !map_get(l->claims, key);
+	if (mine)
+		map_put(l->claims, key, l);
+	else
+		(void)pthread_cond_timedwait(&l->released, &l->lock, &until);
+	pthread_mutex_unlock(&l->lock);
+	if (mine)
+		return 0;
+	if (m->wait.should_stop && m->wait.should_stop(m->wait.arg))
+		return err_set(m->err, -ECANCELED, "cancelled");
+	if (deadline_passed(m->wait.by))
+		return err_set(m->err, -ETIMEDOUT, "timed out waiting for its metadata");
+	return LAKE_UNCLAIMED;
+}
+
 int lake_claim(struct lake *l, const char *key, struct metastore *m)
 {
-	for (;;) {
-		const struct timespec until = clock_timespec(clock_real_ms() + WAIT_STEP_MS);
-		pthread_mutex_lock(&l->lock);
-		while (map_get(l->claims, key) &&
-		       pthread_cond_timedwait(&l->released, &l->lock, &until) == 0)
-			;
-		bool mine = !map_get(l->claims, key);
-		map_put(l->claims, key, l);
-		pthread_mutex_unlock(&l->lock);
-		if (mine)
-			return 0;
-		if (m->wait.should_stop && m->wait.should_stop(m->wait.arg))
-			return err_set(m->err, -ECANCELED, "cancelled");
-		if (deadline_passed(m->wait.by))
-			return err_set(m->err, -ETIMEDOUT, "timed out waiting for its metadata");
-	}
+	int rc = LAKE_UNCLAIMED;
+	while (rc == LAKE_UNCLAIMED)
+		rc = lake_try_claim(l, key, m);
+	return rc;
 }
 
 void lake_release(struct lake *l, const char *key)

@@ -5,7 +5,6 @@
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/lake/jdbc.h"
-#include "engine/common/s3/lake_formation.h"
 
 enum { LISTING_THREADS = 16, MANIFEST_THREADS = 128, NAMES_PER_REQUEST = 1000 };
 
@@ -15,184 +14,6 @@ int64_t lake_id(const struct lake_name *name)
 		xasprintf("%lld\n%s\n%s\n%s\n%lld", (long long)name->catalog, name->db, name->table,
 	                  name->version ? name->version : "", (long long)name->at_ts);
 	return (int64_t)(str_hash(str_of(all), 0) >> 2) | LAKE_ID;
-}
-
-static char *key_of(int64_t id)
-{
-	return xasprintf("%lld", (long long)id);
-}
-
-bool lake_is_current(struct lake *l, int64_t id, int64_t version)
-{
-	autofree char *key = key_of(id);
-	_cleanup_(lake_item_dropp) struct lake_item *i = l ? lake_cache(l, key) : NULL;
-	return i && i->serial == version && clock_mono_ms() < i->until_ms;
-}
-
-void lake_forget(struct lake *l, int64_t id)
-{
-	autofree char *key = key_of(id);
-	lake_keep(l, key, NULL);
-}
-
-static void take_keys(struct metastore *m, const json_t *table)
-{
-	const json_t *lent = json_object_get(table, "s3");
-	if (!lent)
-		return;
-	json_decref(m->s3);
-	m->s3 = json_deep_copy(lent);
-}
-
-static int explain_denial(struct metastore *m, const json_t *table, int rc)
-{
-	return rc == -EACCES && *data_text(table, "denied")
-	               ? err_wrap(m->err, "%s", data_text(table, "denied"))
-	               : rc;
-}
-
-static int load_metadata(struct metastore *m, json_t *table)
-{
-	if (!json_object_get(table, "metadata_location") || lake_iceberg_load(m, table) == 0)
-		return 0;
-	/* The table itself is there. */
-	return m->err->code = m->err->code == -ENOENT ? -ESTALE : m->err->code;
-}
-
-int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret)
-{
-	_cleanup_json_ json_t *table = NULL;
-	int rc = m->kind->table(m, db, name, &table);
-	if (rc == 0)
-		rc = load_metadata(m, table);
-	if (rc == 0)
-		*ret = TAKE_PTR(table);
-	return rc;
-}
-
-/* A path alone proves nothing, since a recreated table may reuse it. The metastore's record or the file's ETag does. */
-static bool has_same_file(const struct lake_item *old, json_t *table)
-{
-	json_t *metadata = old ? json_object_get(old->json, "metadata") : NULL;
-	if (!metadata || json_object_get(table, "metadata") ||
-	    (!json_object_get(table, "raw") && !*data_text(table, "metadata_etag")))
-		return false;
-	_cleanup_json_ json_t *whole = json_copy(table);
-	json_object_set(whole, "metadata", metadata);
-	return json_equal(whole, old->json);
-}
-
-static bool keys_last(const json_t *identity, int64_t until_ts)
-{
-	const int64_t ends = data_get_int(identity, "ends", INT64_MAX);
-	return ends > until_ts && ends != INT64_MAX;
-}
-
-/* A REST catalog vends new keys with each response. An unchanged table keeps its old ones while they last, and so its version. */
-static bool differs_only_in_keys(const struct metastore *m, const json_t *old, json_t *table)
-{
-	enum { SPARE_MS = 10 * 60 * 1000 };
-	const int64_t until_ts = clock_real_ms() + lake_fresh_ms(m) + SPARE_MS;
-	json_t *identity = data_get(old, "s3.identity");
-	bool last =
-		keys_last(identity, until_ts) && json_equal(json_object_get(identity, "renew"),
-	                                                    data_get(table, "s3.identity.renew"));
-	DATA_EACH(other, json_object_get(identity, "others"))
-		last = last && keys_last(other, until_ts);
-	if (!last)
-		return false;
-	_cleanup_json_ json_t *whole = json_copy(table),
-			      *s3 = json_copy(json_object_get(table, "s3"));
-	json_object_set(s3, "identity", identity);
-	json_object_set(whole, "s3", s3);
-	return json_equal(whole, old);
-}
-
-/* The files of a Hive table change without its record. */
-static bool is_unchanged(const struct metastore *m, const json_t *old, json_t *table)
-{
-	return (json_object_get(table, "metadata") || data_get_bool(table, "view", false)) &&
-	       (json_equal(old, table) || differs_only_in_keys(m, old, table));
-}
-
-int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old)
-{
-	const int64_t now = clock_mono_ms();
-	_cleanup_json_ json_t *table = NULL;
-	int rc = t->m->kind->table(t->m, db, name, &table);
-	if (rc < 0)
-		return rc;
-	json_object_set_new(table, "catalog", json_integer(t->catalog));
-	const bool same_file = has_same_file(old, table);
-	take_keys(t->m, table);
-	rc = s3_lake_formation_check(data_get(table, "s3.identity"), t->m->err);
-	if (rc == 0 && !same_file)
-		rc = load_metadata(t->m, table);
-	if (rc < 0)
-		return explain_denial(t->m, table, rc);
-	if (old && (same_file || is_unchanged(t->m, old->json, table))) {
-		old->users++; /* its version stays, and so do plans and results */
-		t->item = old;
-	} else {
-		t->item = lake_item_new(TAKE_PTR(table));
-		t->item->changed = old ? old->changed : 0;
-	}
-	t->item->made_ms = now;
-	t->item->until_ms = now + lake_fresh_ms(t->m);
-	return 0;
-}
-
-void lake_take_keys(const struct lake_table *t)
-{
-	take_keys(t->m, t->item->json);
-}
-
-int lake_take_write_keys(const struct lake_table *t)
-{
-	json_t *identity = json_object_get(t->m->s3, "identity");
-	lake_expire_aliases(t->lake, t->item);
-	s3_lake_formation_allow_writes(identity);
-	return s3_lake_formation_check(identity, t->m->err);
-}
-
-static int find_or_load(struct lake_table *t, const struct lake_name *name, const char *key)
-{
-	_cleanup_(lake_item_dropp) struct lake_item *old = lake_cache(t->lake, key);
-	if (old && data_get_int(old->json, "catalog", 0) == name->catalog &&
-	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table) &&
-	    (name->changed <= old->changed || !json_object_get(old->json, "metadata")) &&
-	    (clock_mono_ms() < old->until_ms || lake_refresh_later(t, key, old))) {
-		lake_refresh_early(t, key, old);
-		t->item = TAKE_PTR(old);
-		return 0;
-	}
-	int64_t removals = lake_removals(t->lake);
-	int rc = lake_load_item(t, name->db, name->table, old);
-	if (rc < 0)
-		return rc;
-	t->item->changed = name->changed;
-	if (old && t->item == old) {
-		old->refreshing = false; /* a failed refresh leaves it set */
-		return 0;
-	}
-	lake_keep(t->lake, key, t->item);
-	if (lake_removals(t->lake) !=
-	    removals) /* it may be from before a commit that has been told */
-		lake_forget(t->lake, lake_id(name));
-	return 0;
-}
-
-static int get_table(struct lake_table *t, const struct lake_name *name)
-{
-	autofree char *key = key_of(lake_id(name));
-	if (!lake_fresh_ms(t->m))
-		return find_or_load(t, name, key);
-	int rc = lake_claim(t->lake, key, t->m);
-	if (rc < 0)
-		return rc;
-	rc = find_or_load(t, name, key);
-	lake_release(t->lake, key);
-	return rc;
 }
 
 int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
@@ -205,14 +26,16 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	*t = (struct lake_table){
 		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
 	};
-	const struct lake_name base = {
-		.catalog = name->catalog, .db = name->db, .table = table, .changed = name->changed
-	};
+	const struct lake_name base = { .catalog = name->catalog,
+		                        .db = name->db,
+		                        .table = table,
+		                        .changed = name->changed,
+		                        .began_us = name->began_us };
 	if (name->pinned && name->pinned->id == lake_id(&base)) {
 		t->item = name->pinned->item;
 		t->item->users++;
 	}
-	int rc = t->item ? 0 : get_table(t, &base);
+	int rc = t->item ? 0 : lake_get_table(t, &base);
 	if (rc < 0)
 		return rc;
 	t->is = t->item->json;
@@ -301,9 +124,9 @@ int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct la
 	if (t->m->kind == &metastore_jdbc)
 		return lake_jdbc_files(t, wanted, ret);
 	if (!t->rows)
-		return explain_denial(t->m, t->is,
-		                      t->metadata ? lake_iceberg_files(t, wanted, ret)
-		                                  : lake_hive_files(t, wanted, ret));
+		return lake_explain_denial(t->m, t->is,
+		                           t->metadata ? lake_iceberg_files(t, wanted, ret)
+		                                       : lake_hive_files(t, wanted, ret));
 	return json_array_append_new(ret->objects,
 	                             json_pack("{s:s, s:s, s:i, s:I, s:{s:O}}", "key", "metadata",
 	                                       "etag", "", "bytes", 1, "rows",

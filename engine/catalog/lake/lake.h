@@ -1,6 +1,7 @@
 /* Tables of external catalogs.
  *
- * What a metastore said of a table is believed for as long as its catalog's properties say (LAKE_FRESH_S); manifests never change.
+ * A statement uses an Iceberg table or a view as the metastore described it after the statement began, unless the catalog sets a refresh
+ * interval. Manifests never change. A Hive table is cached for that interval, or for LAKE_FRESH_S.
  * After that, a Hive table with many listings is refreshed in the background, and queries use the old ones meanwhile.
  * Thread: struct lake is safe; an open table is one statement's, and stays as it was opened.
  * Limits: caches and the files of a query follow the FE's memory. Errors: metastore.h's, in m->err; -ENOTSUP by name. */
@@ -32,6 +33,7 @@ struct lake_name {
 	const struct lake_table *pinned;
 	/* A change counter. An Iceberg table's cached metadata expires when it grows. */
 	int64_t changed;
+	int64_t began_us; /* When the statement began, on the monotonic clock; 0 means now. */
 };
 
 struct lake_table {
@@ -58,8 +60,11 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 void lake_close(struct lake_table *t);
 DEFINE_CLEANUP(struct lake_table, lake_close)
 int64_t lake_id(const struct lake_name *name);
-/* Whether opening it now would give that version without asking anybody. l may be NULL. */
-bool lake_is_current(struct lake *l, int64_t id, int64_t version);
+/* Returns whether a statement that began then can use the cached table without a request to the metastore. */
+bool lake_is_fresh(struct lake *l, int64_t id, int64_t began_us);
+/* Returns whether such a statement would open that version. It may ask the metastore, and is false after a failure. l may be NULL. */
+bool lake_is_current(struct lake *l, int64_t id, int64_t version, int64_t began_us,
+                     struct s3_wait wait);
 void lake_forget(struct lake *l, int64_t id);
 
 struct types_type

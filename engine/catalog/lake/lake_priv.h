@@ -39,7 +39,12 @@ struct lake_item {
 	int64_t serial;
 	/* The load and expiry times. A reload of an unchanged Iceberg table renews them. */
 	_Atomic int64_t made_ms, until_ms;
-	int64_t previous; /* of a refreshed table: the serial that it replaced */
+	/* When the last request for a table was sent. Its response serves all statements that began earlier. */
+	_Atomic int64_t sent_us;
+	_Atomic int64_t loaded_ms; /* The time of the last request that was not just a probe. */
+	_Atomic uint64_t digest;   /* The state of the metastore's probe(). */
+	json_t *properties;        /* The catalog's properties, for an Iceberg table or a view. */
+	int64_t previous;          /* of a refreshed table: the serial that it replaced */
 	/* For a table, the value of lake_name.changed when it was loaded. */
 	_Atomic int64_t changed;
 	_Atomic int64_t asked_ms; /* when a query last needed it */
@@ -73,6 +78,9 @@ void lake_keep_index(struct lake *l, struct lake_item *manifest, bool evicts);
 void lake_evict(struct lake *l, const char *key); /* of an item that is still valid */
 /* Waits until no other thread is fetching the key, so that concurrent misses share one fetch. Look into the cache again after it. */
 int lake_claim(struct lake *l, const char *key, struct metastore *m);
+enum { LAKE_UNCLAIMED = 1 };
+/* Claims the key if it is free. Otherwise waits a while for that, and returns LAKE_UNCLAIMED. */
+int lake_try_claim(struct lake *l, const char *key, struct metastore *m);
 void lake_release(struct lake *l, const char *key);
 int64_t lake_removals(struct lake *l);
 /* Expires the entries of an Iceberg table under other names: those of resource links and of other catalogs. */
@@ -88,12 +96,15 @@ bool lake_is_closing(void *lake);
 
 /* == refresh.c =============================================================================================== */
 int64_t lake_fresh_ms(const struct metastore *m);
+/* The time for which an Iceberg table or a view is cached. It is 0 unless the catalog sets an interval. */
+int64_t lake_interval_ms(const struct metastore *m);
+#define LAKE_INTERVAL "iceberg_table_cache_refresh_interval_sec"
 /* Whether queries may still use the expired table `old`; if so, its refresh has begun or waits for a thread. */
 bool lake_refresh_later(const struct lake_table *t, const char *key, struct lake_item *old);
 /* Refreshes an Iceberg table that is about to expire, so that no query waits for that. */
 void lake_refresh_early(const struct lake_table *t, const char *key, struct lake_item *old);
 
-/* == lake.c ================================================================================================== */
+/* == load.c ================================================================================================== */
 int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret);
 /* Loads the table into t->item. An unchanged Iceberg table reuses `old`, which may be NULL. */
 int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old);
@@ -101,6 +112,12 @@ void lake_take_keys(const struct lake_table *t); /* that the catalog lends for i
 /* Enables write credentials; every write calls this function first. It also ensures that the statement reads no older snapshot of the table
  * under another name. */
 int lake_take_write_keys(const struct lake_table *t);
+/* Sets t->item to the table, from the cache if that is fresh enough for the statement. */
+int lake_get_table(struct lake_table *t, const struct lake_name *name);
+/* Adds the TABLE's likely cause to an -EACCES. */
+int lake_explain_denial(struct metastore *m, const json_t *table, int rc);
+
+/* == lake.c ================================================================================================== */
 /* lake_get_all() returns for each job the item cached under its "key", or else builds it with make(), in parallel. A job with "once" is not
  * cached, and a manifest is cached only if there is room. */
 typedef VEC(struct lake_item *) lake_items;

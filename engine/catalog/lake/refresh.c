@@ -24,7 +24,7 @@ int64_t lake_fresh_ms(const struct metastore *m)
 {
 	static const char *const ages[] = { "metastore_cache_refresh_interval_sec",
 		                            "metastore_cache_ttl_sec", "iceberg_meta_cache_ttl_sec",
-		                            "iceberg_table_cache_refresh_interval_sec" };
+		                            LAKE_INTERVAL };
 	int64_t least = INT32_MAX, s = 0;
 	if (m->kind == &metastore_jdbc ||
 	    strcasecmp(metastore_property(m, "enable_metastore_cache"), "false") == 0 ||
@@ -36,6 +36,17 @@ int64_t lake_fresh_ms(const struct metastore *m)
 		    s < least && (s < LAKE_FRESH_S || !strstr(ages[i], "ttl")))
 			least = s;
 	return 1000 * (least == INT32_MAX ? LAKE_FRESH_S : least);
+}
+
+int64_t lake_interval_ms(const struct metastore *m)
+{
+	static const char *const names[] = { "metastore_cache_refresh_interval_sec",
+		                             LAKE_INTERVAL };
+	int64_t s = 0;
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (str_to_i64(str_of(metastore_property(m, names[i])), &s) == 0 && s >= 0)
+			return lake_fresh_ms(m);
+	return 0;
 }
 
 /* The age at which queries wait for new listings after all. */
@@ -129,7 +140,7 @@ bool lake_refresh_later(const struct lake_table *t, const char *key, struct lake
 void lake_refresh_early(const struct lake_table *t, const char *key, struct lake_item *old)
 {
 	const int64_t until_ms = old->until_ms;
-	if (json_object_get(old->json, "metadata") &&
+	if (json_object_get(old->json, "metadata") && lake_interval_ms(t->m) &&
 	    until_ms - clock_mono_ms() < (until_ms - old->made_ms) / EARLY_SHARE)
 		start_refresh(t, key, old);
 }

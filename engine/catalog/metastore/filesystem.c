@@ -117,17 +117,13 @@ static int parquet_table(struct metastore *m, const char *directory, json_t *t)
 	                                           "parquet"));
 }
 
-static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+/* Gives t the newest of the metadata files whose names begin with `start`, if there is one. */
+static int find_newest(struct metastore *m, const char *directory, const char *start, json_t *t)
 {
-	_cleanup_json_ json_t *names = json_array(), *etags = json_object(),
-			      *t = json_pack("{s:s, s:s}", "db", db, "name", name);
-	autofree char *directory = NULL;
-	int rc = path_of(m, db, name, &directory);
-	if (rc < 0)
-		return rc;
+	_cleanup_json_ json_t *names = json_array(), *etags = json_object();
 	autofree char *metadata = metastore_join(directory, "metadata/");
 	long newest = -1;
-	rc = metastore_tagged_entries(m, metadata, names, etags);
+	const int rc = metastore_tagged_entries(m, metadata, start, names, etags);
 	DATA_EACH(file, names) {
 		if (version_of(data_str(file)) <= newest)
 			continue;
@@ -136,9 +132,42 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 		                    json_sprintf("%s%s", metadata, data_str(file).p));
 		json_object_set(t, "metadata_etag", json_object_get(etags, data_str(file).p));
 	}
-	if (rc == 0 && newest < 0)
+	return rc;
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *t = json_pack("{s:s, s:s}", "db", db, "name", name);
+	autofree char *directory = NULL;
+	int rc = path_of(m, db, name, &directory);
+	if (rc == 0)
+		rc = find_newest(m, directory, "", t);
+	if (rc == 0 && !json_object_get(t, "metadata_location"))
 		rc = parquet_table(m, directory, t);
 	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(t), ret);
+}
+
+/* The directory may hold thousands of manifests. This lists only the names that begin like both this version and the next.
+ * NOLINTNEXTLINE(readability-non-const-parameter): struct metastore_kind has the signature. */
+static int probe(struct metastore *m, const json_t *t, uint64_t *digest)
+{
+	(void)digest;
+	const char *path = data_text(t, "metadata_location"), *file = strrchr(path, '/') + 1;
+	const size_t first = *file == 'v';
+	size_t end = first + strspn(file + first, "0123456789");
+	while (end > first && file[end - 1] == '9')
+		end--;
+	end -= end > first;
+	_cleanup_json_ json_t *now = json_object();
+	autofree char *directory = NULL, *start = xstrndup(file, end);
+	if (path_of(m, data_text(t, "db"), data_text(t, "name"), &directory) < 0 ||
+	    find_newest(m, directory, start, now) < 0)
+		return m->err->code;
+	const char *etag = data_text(t, "metadata_etag");
+	return *etag && data_is(now, "metadata_etag", etag) &&
+	                       data_is(now, "metadata_location", path)
+	               ? 0
+	               : METASTORE_CHANGED;
 }
 
 static int create_database(struct metastore *m, const char *db, const char *elsewhere)
@@ -226,6 +255,7 @@ const struct metastore_kind metastore_filesystem = {
 	.databases = databases,
 	.tables = tables,
 	.table = table,
+	.probe = probe,
 	.location = location,
 	.create_database = create_database,
 	.drop_database = drop_database,

@@ -88,6 +88,12 @@ int metastore_call(struct metastore *m, const struct s3_service *service, struct
 	call.body_max = metastore_metadata_max();
 	int rc = s3_service_call(service, call, &reply, m->err);
 	json_decref(TAKE_PTR(*ret));
+	if (rc == 0 && reply.status == 200 && m->digest) {
+		const uint64_t last = *m->digest;
+		*m->digest = str_hash(buf_str(&reply.body), 0) | 1U;
+		if (*m->digest == last)
+			return METASTORE_NO_CONTENT;
+	}
 	json_error_t why;
 	*ret = json_loadb(buf_cstr(&reply.body), reply.body.len, JSON_ALLOW_NUL,
 	                  &why); /* NUL is a common delimiter */

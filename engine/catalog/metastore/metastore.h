@@ -26,7 +26,11 @@ struct metastore {
 	struct s3_wait wait;
 	struct err *err;
 	struct s3_client *objects;
+	/* During a probe: the digest of the last response. An equal response is not parsed. */
+	uint64_t *digest;
 };
+
+enum { METASTORE_CHANGED = 1 };
 
 /* Lists are appended to. */
 struct metastore_kind {
@@ -34,6 +38,9 @@ struct metastore_kind {
 	/* Lists tables and views in `names`. Views also become keys of `views`, which may be NULL. */
 	int (*tables)(struct metastore *m, const char *db, json_t *names, json_t *views);
 	int (*table)(struct metastore *m, const char *db, const char *name, json_t **ret);
+	/* Returns 0 if an Iceberg TABLE is still current, or METASTORE_CHANGED if it may not be. *digest lasts from call to call, and is 0 at
+	 * first. The callback is NULL if table() costs no more. */
+	int (*probe)(struct metastore *m, const json_t *table, uint64_t *digest);
 	/* filter: a condition in Glue's syntax, or ""; more may come. -EINVAL: it was rejected. locate gives those with a name their storage. */
 	int (*partitions)(struct metastore *m, const json_t *table, const char *filter,
 	                  json_t *list);

@@ -13,7 +13,8 @@
 extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hive,
 	metastore_filesystem;
 
-/* Of a JSON service: the status, or an error. *ret is NULL for what is no JSON. */
+enum { METASTORE_NO_CONTENT = 204 };
+/* Of a JSON service: the status, or an error. *ret is NULL for what is no JSON. A response with m->digest is METASTORE_NO_CONTENT. */
 int metastore_call(struct metastore *m, const struct s3_service *service, struct http_call call,
                    json_t **ret);
 /* Of the Hive metastore; results as thrift_reply(). */
@@ -21,9 +22,9 @@ int metastore_thrift(struct metastore *m, const char *method, json_t *arguments,
 int metastore_bound(struct metastore *m, const json_t *list);
 /* What lies right in the folder; folders end with "/". */
 int metastore_entries(struct metastore *m, const char *directory, json_t *names);
-/* Lists a directory as metastore_entries() does, and adds each file's ETag to `etags` under its name. */
-int metastore_tagged_entries(struct metastore *m, const char *directory, json_t *names,
-                             json_t *etags);
+/* Lists the entries of a directory whose names begin with `start`, and adds each file's ETag to `etags` under its name. */
+int metastore_tagged_entries(struct metastore *m, const char *directory, const char *start,
+                             json_t *names, json_t *etags);
 int metastore_overwrite(struct metastore *m, const char *path, struct str bytes);
 /* -ENOTSUP: metastore_put() would overwrite in that folder, which ends with "/". */
 int metastore_check_conditional(struct metastore *m, const char *directory);

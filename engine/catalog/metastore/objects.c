@@ -137,6 +137,7 @@ int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **r
 
 struct listing {
 	const char *directory, *prefix;
+	const char *start; /* Only the names that begin with it are listed, unless it is NULL. */
 	json_t *list, *etags;
 	size_t most;
 	bool deep;
@@ -219,9 +220,11 @@ static int list_directory(struct metastore *m, const char *path, struct listing 
 	autofree char *directory = metastore_join(path, "");
 	l.directory = directory;
 	int rc = target_of(m, directory, &t, &l.prefix);
-	if (rc == 0)
-		rc = (l.deep ? s3_list : s3_list_folder)(m->objects, &t, l.prefix, &m->wait,
-		                                         on_entry, &l, m->err);
+	if (rc < 0)
+		return rc;
+	autofree char *prefix = xasprintf("%s%s", l.prefix, l.start ? l.start : "");
+	rc = (l.deep ? s3_list : s3_list_folder)(m->objects, &t, prefix, &m->wait, on_entry, &l,
+	                                         m->err);
 	return rc < 0 ? rc : metastore_bound(m, l.list);
 }
 
@@ -253,17 +256,19 @@ int metastore_file(struct metastore *m, const char *path, json_t *list)
 	return rc < 0 ? rc : 0;
 }
 
-int metastore_tagged_entries(struct metastore *m, const char *directory, json_t *names,
-                             json_t *etags)
+int metastore_tagged_entries(struct metastore *m, const char *directory, const char *start,
+                             json_t *names, json_t *etags)
 {
-	return list_directory(
-		m, directory,
-		(struct listing){ .list = names, .etags = etags, .most = METASTORE_NAMES_MAX + 1 });
+	return list_directory(m, directory,
+	                      (struct listing){ .start = start,
+	                                        .list = names,
+	                                        .etags = etags,
+	                                        .most = METASTORE_NAMES_MAX + 1 });
 }
 
 int metastore_entries(struct metastore *m, const char *directory, json_t *names)
 {
-	return metastore_tagged_entries(m, directory, names, NULL);
+	return metastore_tagged_entries(m, directory, "", names, NULL);
 }
 
 static char *unescaped(struct str s)

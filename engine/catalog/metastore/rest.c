@@ -55,12 +55,12 @@ static int send_one(struct metastore *m, const json_t *login, struct http_call c
 		               "SigV4 needs \"iceberg.catalog.rest.access-key-id\" and "
 		               "\"iceberg.catalog.rest.secret-access-key\", or "
 		               "\"aws.s3.use_aws_sdk_default_behavior\" = \"true\"");
-	call.headers = wants_vended(m) ? vended : NULL;
+	call.headers = !m->digest && wants_vended(m) ? vended : NULL;
 	call.bearer = *data_text(login, "token") ? data_text(login, "token") : NULL;
 	int status = metastore_call(m, &service, call, ret);
 	if (status < 0)
 		return err_wrap(m->err, "the REST catalog");
-	if (status == 204 || (status == 200 && (*ret || service.once)))
+	if (status == METASTORE_NO_CONTENT || (status == 200 && (*ret || service.once)))
 		return 0;
 	int code = status == 404                        ? -ENOENT
 	           : status == 409                      ? -EEXIST
@@ -429,6 +429,36 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 	return 0;
 }
 
+/* The request asks for neither credentials nor old snapshots, so the response is short and the same each time. */
+static int probe(struct metastore *m, const json_t *t, uint64_t *digest)
+{
+	_cleanup_json_ json_t *login = NULL, *answer = NULL;
+	if (login_of(m, false, &login) < 0)
+		return m->err->code;
+	autofree char *path = path_of(data_text(t, "db"), data_text(t, "name")),
+		      *of_table = url_of(login, path),
+		      *url = xasprintf("%s?snapshots=refs", of_table);
+	uint64_t seen = *digest;
+	m->digest = &seen;
+	const int rc =
+		send_one(m, login, (struct http_call){ .method = "GET", .url = url }, &answer);
+	m->digest = NULL;
+	if (rc == -ENOENT || rc == -EINVAL || rc == -EACCES || rc == -EKEYEXPIRED) {
+		*m->err = (struct err)ERR_INIT; /* The full request logs in again, or reports it. */
+		return METASTORE_CHANGED;
+	}
+	if (rc < 0 || (!answer && *digest && seen == *digest))
+		return rc;
+	const char *file = data_text(t, "metadata_location");
+	if (!*file || !data_is(answer, "metadata-location", file) || warning_of(m, answer) ||
+	    !json_equal(data_get(answer, "metadata.last-updated-ms"),
+	                data_get(t, "metadata.last-updated-ms")) ||
+	    !data_is(answer, "metadata.table-uuid", data_text(t, "metadata.table-uuid")))
+		return METASTORE_CHANGED;
+	*digest = seen;
+	return 0;
+}
+
 /* Glue's endpoint chooses no location, except in S3 Tables, whose namespaces have none. */
 static int location(struct metastore *m, const char *db, char **ret)
 {
@@ -509,6 +539,7 @@ const struct metastore_kind metastore_rest = {
 	.databases = databases,
 	.tables = tables,
 	.table = table,
+	.probe = probe,
 	.location = location,
 	.create_database = create_database,
 	.drop_database = drop_database,

@@ -312,14 +312,14 @@ static void follow_grant(struct sql_query *q)
 	d->nodes[d->stages->tasks->node] = node_of(&to);
 }
 
-/* An external table's snapshot stays readable, and may be as old as its cached metadata. Otherwise each commit would make all
+/* An external table's snapshot stays readable, and was current when the statement began. Otherwise each commit would make all
  * waiting queries plan again. */
 static bool has_current_tables(const struct sql_query *q, int64_t waited_ms)
 {
 	const struct coord_dag *d = q->attempt.dag;
 	for (size_t i = 0; i < d->n_versions; i++)
 		if (!(d->versions[i].table & LAKE_ID && waited_ms / 1000 < LAKE_FRESH_S) &&
-		    !sql_rows_are_current(q->cx->server, d->versions[i]))
+		    !sql_rows_are_current(q->cx, d->versions[i]))
 			return false;
 	return true;
 }
@@ -402,6 +402,23 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 	}
 }
 
+int sql_query_enter_planning(struct sql_query *q)
+{
+	const int64_t from = begin_wait(q);
+	q->pass = admit_limiter_enter(q->cx->server->planning, q->cancelled, q->cancelled_arg);
+	end_wait(q, ADMIT_WAIT_PLANNING, from);
+	return q->pass ? 0 : err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
+}
+
+bool sql_query_leave_planning(struct sql_query *q)
+{
+	if (!q->pass)
+		return false;
+	admit_limiter_leave(q->cx->server->planning, q->pass);
+	q->pass = 0;
+	return true;
+}
+
 int sql_query_first_plan(struct sql_query *q)
 {
 	const struct sql_server *server = q->cx->server;
@@ -414,12 +431,9 @@ int sql_query_first_plan(struct sql_query *q)
 	(void)admit_history_get(server->history, q->statement, &known);
 	if (!server->planning || known.work_ms < ADMIT_TINY_MS)
 		return sql_query_plan_shared(q);
-	int64_t from = begin_wait(q);
-	uint64_t pass = admit_limiter_enter(server->planning, q->cancelled, q->cancelled_arg);
-	end_wait(q, ADMIT_WAIT_PLANNING, from);
-	if (!pass)
-		return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
+	if (sql_query_enter_planning(q) < 0)
+		return q->err->code;
 	rc = sql_query_plan_shared(q);
-	admit_limiter_leave(server->planning, pass);
+	(void)sql_query_leave_planning(q);
 	return rc;
 }

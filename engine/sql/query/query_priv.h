@@ -131,6 +131,7 @@ struct sql_query {
 	uint64_t affinity;              /* decides which CNs those are */
 	size_t width;                   /* compute nodes at most; 0: all */
 	int64_t lookup_ms; /* Lookups for pruning have used this much of query_timeout. */
+	uint64_t pass;     /* Its pass of the planning limit, or 0. */
 	struct admit_ticket *ticket;
 	struct meta_reader reader; /* keeps the files of its plan */
 
@@ -231,6 +232,9 @@ void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w);
 
 /* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
 int sql_query_first_plan(struct sql_query *q);
+/* These functions take and return a pass of the planning limit. The second returns whether the query had one. */
+int sql_query_enter_planning(struct sql_query *q);
+bool sql_query_leave_planning(struct sql_query *q);
 /* Waits for its turn, and plans again if nodes or tables have changed meanwhile. */
 int sql_query_admit(struct sql_query *q, struct str sql);
 void sql_query_narrow_reader(struct sql_query *q); /* to the tables of its plan */

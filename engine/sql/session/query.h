@@ -54,8 +54,10 @@ struct sql_query_context {
 		*txn; /* whose snapshot and writes it reads, past all caches; NULL: the catalog's */
 	struct sql_binding *binding; /* binding.h; NULL: a query, which is bound anew as a whole */
 	int64_t now_ms; /* the value of now(), for a statement of several queries; 0: the clock's */
-	bool rewrites;  /* materialized views may answer: only what a user asks for himself */
-	bool limited;   /* sql_select_limit applies to the result */
+	/* It sees the external commits that ended before this time on the monotonic clock; 0 means before each use of a table. */
+	int64_t began_us;
+	bool rewrites; /* materialized views may answer: only what a user asks for himself */
+	bool limited;  /* sql_select_limit applies to the result */
 
 	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
 	struct coord_cache cache;

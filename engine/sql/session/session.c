@@ -280,6 +280,7 @@ struct sql_query_context sql_session_settings(struct sql_session *s)
 		.db = s->db,
 		.user = s->user,
 		.query_id = s->query_id,
+		.began_us = clock_mono_us(),
 		.query_timeout_ms = 1000 * sql_session_int(s, "query_timeout", 300),
 		.preagg_rows = sql_session_int(s, "roost_scan_aggregation_rows", 0),
 		.summaries = summaries(s),

@@ -1,5 +1,7 @@
 #include "engine/sql/query/cache/depends.h"
 
+#include <sys/param.h>
+
 #include "engine/catalog/lake/lake.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/parser/translate/allow.h"
@@ -7,6 +9,7 @@
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/sql/session/stop.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
@@ -82,12 +85,20 @@ static json_t *all_roles_of(const struct sql_session *s)
 	return all;
 }
 
-bool sql_rows_are_current(const struct sql_server *server, struct coord_version v)
+bool sql_rows_are_current(const struct sql_query_context *cx, struct coord_version v)
 {
-	_cleanup_meta_rdunlock_ struct meta *locked = server->meta;
+	if (v.table & LAKE_ID) {
+		const struct s3_wait wait = {
+			.by = deadline_in(MIN(cx->query_timeout_ms, LAKE_REQUEST_MS)),
+			.should_stop = cx->session ? sql_session_should_stop : NULL,
+			.arg = cx->session
+		};
+		return lake_is_current(cx->server->lake, v.table, v.version, cx->began_us, wait);
+	}
+	_cleanup_meta_rdunlock_ struct meta *locked = cx->server->meta;
 	meta_rdlock(locked);
 	const struct meta_table *t = meta_table_by_id(locked, v.table);
-	return t ? t->version == v.version : lake_is_current(server->lake, v.table, v.version);
+	return t && t->version == v.version;
 }
 
 static bool may_read(const struct sql_query_context *cx, const char *db, const char *name)
@@ -113,7 +124,7 @@ static bool answer_directly(void *context, const struct sql_dependency *d, struc
 	case SQL_ON_ROWS:
 		*ret = d->answer;
 		return sql_rows_are_current(
-			cx->server, (struct coord_version){ d->id, (int64_t)d->answer.words[0] });
+			cx, (struct coord_version){ d->id, (int64_t)d->answer.words[0] });
 	case SQL_ON_PRIVILEGE:
 		*ret = d->answer;
 		return may_read(cx, d->db, d->text);

@@ -41,4 +41,5 @@ void sql_depend_on_shapes(const struct sql_query_context *cx, struct sql_depende
 
 /* The resolver may look up entitlements, so the catalog must not be locked while it runs. */
 struct sql_resolver sql_query_resolver(struct sql_query *q);
-bool sql_rows_are_current(const struct sql_server *server, struct coord_version v);
+/* For an external table, this function may ask the metastore. */
+bool sql_rows_are_current(const struct sql_query_context *cx, struct coord_version v);

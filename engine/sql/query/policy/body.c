@@ -15,6 +15,7 @@ struct sql_query_context sql_body_context(const struct sql_query_context *of, co
 		                        .dependencies = of->dependencies,
 		                        .modes = sql_mode_stored((unsigned)mode),
 		                        .now_ms = of->now_ms,
+		                        .began_us = of->began_us,
 		                        .query_timeout_ms = of->query_timeout_ms,
 		                        .pending_timeout_ms = of->pending_timeout_ms };
 	autofree char *zone = NULL;

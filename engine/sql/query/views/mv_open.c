@@ -97,6 +97,7 @@ struct opening {
 	int64_t id;
 	unsigned overflow;
 	bool uncached;
+	int64_t began_us;
 };
 
 /* Nothing is dropped, so that both forms have the same scans, and the stored digest and types hold. */
@@ -121,6 +122,7 @@ static int open_form(const struct opening *o, bool merges, struct rewrite_view *
 		return err->code;
 	cx.overflow = o->overflow | BIND_AS_STORED;
 	cx.disabled_rules = PLAN_RULE_DROP | (merges ? 0U : PLAN_RULE_MERGE);
+	cx.began_us = o->began_us;
 	q.uncached = o->uncached;
 	int rc = bind_definition(&q, ret);
 	if (rc < 0)
@@ -154,10 +156,8 @@ static bool has_unmerged_state(const struct opening *o)
 
 /* Only the merged form has a fact, and so can be refreshed in parts. A refresh state holds only for the form that wrote it. A view
  * changes its form when it is stale anyway, and only if one commit replaces all its rows. */
-int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
-                struct rewrite_view *ret, struct err *err)
+static int open_best_form(struct opening o, struct rewrite_view *ret, struct err *err)
 {
-	const struct opening o = { server, id, overflow, uncached };
 	*ret = (struct rewrite_view){ 0 };
 	if (has_unmerged_state(&o)) {
 		const int rc = open_form(&o, false, ret, err);
@@ -169,9 +169,24 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool u
 	return rc < 0 || !ret->merged || ret->fact ? rc : open_form(&o, false, ret, err);
 }
 
+int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
+                struct rewrite_view *ret, struct err *err)
+{
+	return open_best_form((struct opening){ server, id, overflow, uncached, clock_mono_us() },
+	                      ret, err);
+}
+
+int sql_mv_open_for(const struct sql_query_context *cx, int64_t id, unsigned overflow,
+                    struct rewrite_view *ret, struct err *err)
+{
+	return open_best_form((struct opening){ cx->server, id, overflow, false, cx->began_us },
+	                      ret, err);
+}
+
 int sql_mv_open_unmerged(struct sql_server *server, int64_t id, unsigned overflow,
                          struct rewrite_view *ret, struct err *err)
 {
 	*ret = (struct rewrite_view){ 0 };
-	return open_form(&(struct opening){ server, id, overflow, false }, false, ret, err);
+	return open_form(&(struct opening){ server, id, overflow, false, clock_mono_us() }, false,
+	                 ret, err);
 }

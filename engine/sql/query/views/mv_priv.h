@@ -55,6 +55,9 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
  * uncached: the metadata of external tables is read again. Clear *ret also after a failure. */
 int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
                 struct rewrite_view *ret, struct err *err);
+/* Opens a materialized view for a query, so that both use the same responses of metastores. */
+int sql_mv_open_for(const struct sql_query_context *cx, int64_t id, unsigned overflow,
+                    struct rewrite_view *ret, struct err *err);
 /* Opens a materialized view without merging its subqueries and views, for a refresh whose merged query has failed. */
 int sql_mv_open_unmerged(struct sql_server *server, int64_t id, unsigned overflow,
                          struct rewrite_view *ret, struct err *err);

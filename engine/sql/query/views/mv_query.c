@@ -57,6 +57,7 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
 		.user = "root",
 		.policies = SQL_POLICIES_BYPASS,
 		.query_id = "",
+		.began_us = clock_mono_us(),
 		.query_timeout_ms = TIMEOUT_MS,
 		.pending_timeout_ms = TIMEOUT_MS
 	};
@@ -105,7 +106,7 @@ int sql_mv_step_plan(struct sql_query *q)
 	s->ts = clock_real_ms();
 	const unsigned overflow = sql_query_overflow(q);
 	int rc = q->unmerged ? sql_mv_open_unmerged(s->r->server, s->r->view, overflow, v, q->err)
-	                     : sql_mv_open(s->r->server, s->r->view, overflow, false, v, q->err);
+	                     : sql_mv_open_for(q->cx, s->r->view, overflow, v, q->err);
 	if (rc < 0 || (rc = check_recorded_tables(q, v)) < 0)
 		return rc;
 	s->version = v->stored->version;

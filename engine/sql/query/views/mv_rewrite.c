@@ -137,8 +137,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		if (!data_get_bool(one, "sync", false) && !sql_depend_on_may_read(q->cx, db, name))
 			continue;
 		const char *why =
-			sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false, &c.v,
-		                    &err) < 0
+			sql_mv_open_for(q->cx, data_get_int(one, "id", 0), 0, &c.v, &err) < 0
 				? "its query fails"
 				: evaluate(q, &c, data_get_bool(one, "keeps_policies", false));
 		if (c.v.stored)
