@@ -146,6 +146,37 @@ def test_name_mapping(lake):
     assert t.rows() == [(1, 10, None, None, None), (2, 20, 200, None, None)]
 
 
+@pytest.mark.parametrize("catalog", ["rest", "glue"])
+def test_files_without_field_ids_or_a_mapping_keep_their_values(lake, catalog):
+    t = Table(lake, catalog, "unmapped",
+              "(k BIGINT, net BIGINT, gross BIGINT, fee BIGINT, tax BIGINT, s STRUCT<a BIGINT>, l ARRAY<BIGINT>)")
+    lake.put(f"unmapped/{catalog}.parquet",
+             parquet({"k": [1], "net": [100], "gross": [119], "fee": [5], "tax": [19], "s": [{"a": 2}], "l": [[3]]}))
+    t.load().add_files([f"s3://lake/unmapped/{catalog}.parquet"])
+    t.load().update_schema().delete_column("tax").commit()
+    t.load().transaction().remove_properties("schema.name-mapping.default").commit_transaction()
+    t.alter("ADD COLUMN tax BIGINT", "RENAME COLUMN net TO net_old", "RENAME COLUMN gross TO net", "DROP COLUMN fee, ADD COLUMN fee BIGINT")
+    assert t.rows() == [(1, 100, 119, {"a": 2}, [3], None, None)]
+
+
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_a_failed_create_table_as_leaves_no_table(lake, catalog):
+    create = f"CREATE TABLE {catalog}.d.retried AS SELECT n, assert_true(n < {{}}, 'too large') ok FROM TABLE(generate_series(1, 9)) g(n)"
+    lake.refused(create.format(5), "too large")
+    assert ("retried",) not in lake.sql(f"SHOW TABLES FROM {catalog}.d")
+    lake.refused(f"SELECT * FROM {catalog}.d.retried", 1146)
+    lake.sql(create.format(10))
+    assert len(Table(lake, catalog, "retried").rows()) == 9
+
+
+def test_a_failed_create_table_as_deletes_no_other_files(lake):
+    lake.put("folder/d/occupied/notes.txt", b"These are no Parquet files.")
+    lake.refused("CREATE TABLE folder.d.occupied AS SELECT assert_true(n < 5, 'too large') AS ok FROM TABLE(generate_series(1, 9)) g(n)",
+                 "too large")
+    assert [o["Key"] for o in lake.s3.list_objects_v2(Bucket="lake", Prefix="folder/d/occupied/")["Contents"]] == [
+        "folder/d/occupied/notes.txt"]
+
+
 @pytest.mark.parametrize("catalog", CATALOGS)
 def test_properties(lake, catalog):
     t, metrics = Table(lake, catalog, "tuned", "(k INT, a INT, path INT)"), "write.metadata.metrics.column."

@@ -84,6 +84,8 @@ static int add(struct lake_evolution *e, const json_t *step)
 	if (!field)
 		return err_set(err, -EINVAL,
 		               "the type of column '%.200s' is too deep, or repeats a name", name);
+	if (lake_has_had_column(e->t->metadata, name))
+		lake_properties_keep_names(e);
 	lake_properties_add_column(e->properties, field);
 	return place(e, step, member, json_array_size(members_of(e)));
 }
@@ -172,6 +174,7 @@ static int drop(struct lake_evolution *e, size_t at)
 		               "cannot drop column '%.200s': it is used by %.300s", name,
 		               user ? user : "equality deletes; compact the table first");
 	e->read_snapshot = true;
+	lake_properties_keep_names(e);
 	lake_properties_rename_column(e->properties, data_get_int(field, "id", -1), name, NULL);
 	return json_array_remove(members_of(e), at);
 }
@@ -286,6 +289,7 @@ static int rename_column(struct lake_evolution *e, json_t *member, const char *t
 		               from, user);
 	if (check_name(e, to, id) < 0)
 		return e->t->m->err->code;
+	lake_properties_keep_names(e);
 	lake_properties_rename_column(e->properties, id, from, to);
 	return json_object_set_new(member, "name", json_string(to));
 }

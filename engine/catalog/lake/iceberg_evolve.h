@@ -18,6 +18,10 @@ int lake_evolve_column(struct lake_evolution *e, const json_t *step);
 
 /* iceberg_properties.c: applies the properties of a SET step. */
 int lake_evolve_properties(struct lake_evolution *e, json_t *set);
+/* Gives a table with data a name mapping, unless it has one. It must precede any change of what a column's name means. */
+void lake_properties_keep_names(struct lake_evolution *e);
+/* Returns whether any schema of the table has a column of that name. */
+bool lake_has_had_column(const json_t *metadata, const char *name);
 /* These functions update the name mapping and the per-column properties after a column change. */
 void lake_properties_add_column(json_t *properties, const json_t *field /* with IDs */);
 void lake_properties_rename_column(json_t *properties, int64_t id, const char *from,

@@ -180,6 +180,34 @@ static json_t *mapping_of(const json_t *field)
 	                 data_text(field, "name"), "fields", kids);
 }
 
+bool lake_has_had_column(const json_t *metadata, const char *name)
+{
+	DATA_EACH(schema, json_object_get(metadata, "schemas"))
+		if (field_by_name(field_kids(schema), name))
+			return true;
+	return false;
+}
+
+/* Only their footers would show whether the files have field IDs. Those without are read by the names of the columns so far. */
+void lake_properties_keep_names(struct lake_evolution *e)
+{
+	if (json_object_get(e->properties, NAME_MAPPING) ||
+	    !data_get(e->t->metadata, "snapshots.0"))
+		return;
+	_cleanup_json_ json_t *fields = lake_schema_fields(NULL, e->schema),
+			      *mapping = json_array();
+	DATA_EACH(schema, json_object_get(e->t->metadata, "schemas")) {
+		_cleanup_json_ json_t *earlier = lake_schema_fields(NULL, schema);
+		DATA_EACH(field, earlier) /* A dropped column keeps its name. */
+			if (!field_by_id(fields, data_get_int(field, "id", -1)) &&
+			    !field_by_name(fields, data_text(field, "name")))
+				json_array_append(fields, field);
+	}
+	DATA_EACH(field, fields)
+		json_array_append_new(mapping, mapping_of(field));
+	store_mapping(e->properties, mapping);
+}
+
 void lake_properties_add_column(json_t *properties, const json_t *field)
 {
 	_cleanup_json_ json_t *mapping = mapping_without(properties, data_text(field, "name"));
