@@ -194,11 +194,35 @@ static int drop_table(struct metastore *m, const char *db, const char *name, boo
 	return drop_database(m, db);
 }
 
+#define FIRST_VERSION "metadata/v1.metadata.json"
+#define HINT "version-hint.text"
+
+/* The metadata file goes last, because data files without it would be a table of Parquet files. */
+static int discard_table(struct metastore *m, const char *db, const char *name, bool whole)
+{
+	_cleanup_json_ json_t *t = json_object(), *files = json_array(), *paths = json_array();
+	autofree char *directory = NULL;
+	if (path_of(m, db, name, &directory) < 0 ||
+	    (whole && metastore_files(m, directory, S3_KEY_MAX, METASTORE_NAMES_MAX, files) < 0) ||
+	    find_newest(m, directory, "", t) < 0)
+		return m->err->code;
+	autofree char *first = metastore_join(directory, FIRST_VERSION);
+	if (!data_is(t, "metadata_location", first))
+		return err_set(m->err, -EBUSY, "it has had a commit");
+	if (!whole)
+		json_array_append_new(paths, json_sprintf("%s/metadata/" HINT, directory));
+	DATA_EACH(file, files)
+		if (!data_is(file, "path", first))
+			json_array_append(paths, json_object_get(file, "path"));
+	const int rc = metastore_delete_many(m, paths);
+	return rc < 0 ? rc : metastore_delete(m, first);
+}
+
 /* Readers such as pyiceberg's StaticTable follow the hint. It is written again if a later commit may have been overwritten. */
 static int write_hint(struct metastore *m, const char *metadata, long version)
 {
 	enum { TRIES = 5 };
-	autofree char *hint = metastore_join(metadata, "version-hint.text");
+	autofree char *hint = metastore_join(metadata, HINT);
 	long written = 0;
 	for (int i = 0; i < TRIES && written < version; i++) {
 		_cleanup_json_ json_t *names = json_array();
@@ -260,5 +284,6 @@ const struct metastore_kind metastore_filesystem = {
 	.create_database = create_database,
 	.drop_database = drop_database,
 	.drop_table = drop_table,
+	.discard_table = discard_table,
 	.commit = commit,
 };

@@ -53,6 +53,9 @@ struct metastore_kind {
 	int (*drop_database)(struct metastore *m, const char *db);
 	/* purge: a REST catalog is asked to delete the files too; the others never do. */
 	int (*drop_table)(struct metastore *m, const char *db, const char *name, bool purge);
+	/* Removes a new table that has had no commit. With `whole`, its directory was empty before, so all files in it are the table's.
+	 * The callback is NULL if drop_table() works. */
+	int (*discard_table)(struct metastore *m, const char *db, const char *name, bool whole);
 	/* This callback is NULL if drop_table() also drops views. */
 	int (*drop_view)(struct metastore *m, const char *db, const char *name);
 	/* Replaces an Iceberg table's metadata, unless it has changed since it was read. A table without metadata_location is new, and has

@@ -169,6 +169,18 @@ static int add_columns(struct sql_create_table *c, json_t *columns, struct err *
 	return 0;
 }
 
+/* Removes a table that could not be filled. S3 Tables accepts only a purge, which is safe where the catalog chose the location. */
+static void discard_table(struct metastore *m, const struct lake_name *name,
+                          const json_t *properties, bool was_absent)
+{
+	m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	if (m->kind->discard_table)
+		(void)m->kind->discard_table(m, name->db, name->table, was_absent);
+	else if (m->kind->drop_table(m, name->db, name->table, false) == -EINVAL &&
+	         !json_object_get(properties, "location"))
+		(void)m->kind->drop_table(m, name->db, name->table, true);
+}
+
 static int create_table(struct sql_session *s, const struct sql_statement *st,
                         struct sql_external *x, uint64_t *ret_rows, struct err *err)
 {
@@ -181,7 +193,8 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 		return err_set(err, SQL_ERR(1235),
 		               "Only plain Iceberg tables can be created in an external catalog; "
 		               "LIKE, keys, materialized views and Hive tables are not supported");
-	if (x->m.kind->table(&x->m, name.db, name.table, &there) == 0)
+	const int found = x->m.kind->table(&x->m, name.db, name.table, &there);
+	if (found == 0)
 		return st->if_exists ? 0
 		                     : err_set(err, SQL_ERR(1050), "Table '%s' already exists",
 		                               name.table);
@@ -211,11 +224,8 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 			&(struct sql_insert){ .db = x->db, .table = x->name, .query = c->query },
 			ret_rows, err);
 	struct err why = *err;
-	x->m.wait.by = deadline_in(LAKE_REQUEST_MS);
-	/* A table that could not be filled is dropped. S3 Tables accepts only a purge, which is safe where the catalog chose the location. */
-	if (rc < 0 && x->m.kind->drop_table(&x->m, name.db, name.table, false) == -EINVAL &&
-	    !json_object_get(c->properties, "location"))
-		(void)x->m.kind->drop_table(&x->m, name.db, name.table, true);
+	if (rc < 0)
+		discard_table(&x->m, &name, c->properties, found == -ENOENT);
 	if (rc < 0 && attached && x->m.kind->table(&x->m, name.db, name.table, &there) == -ENOENT)
 		(void)sql_policies_external_dropped(s, x->db, x->name, err);
 	*err = why;
