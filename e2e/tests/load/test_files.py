@@ -81,6 +81,8 @@ def test_rows_go_into_files(engine):
     back = f"FILES('path' = 's3://lake/made/*', {engine.keys})"
     assert engine.sql(f"SELECT count(*), sum(price), min(day), count(name) FROM {back}") == ((1000, Decimal("125125.00"), DAY, 0),)
     refused(engine, f"INSERT INTO FILES('path' = 's3://lake/*', {engine.keys}) SELECT 1 AS x", "must be a directory")
+    refused(engine, f"INSERT OVERWRITE FILES('path' = 's3://lake/made/', 'format' = 'parquet', {engine.keys}) SELECT 1 AS x",
+            "INSERT OVERWRITE FILES() is not supported")
     engine.sql("DROP TABLE d.source")
 
 

@@ -147,6 +147,9 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 	(void)sql_accept(p, "TABLE");
 	if (sql_at_all(p, "BLACKHOLE ("))
 		return sql_not_built(p, "INSERT INTO BLACKHOLE()");
+	if (st->overwrite && sql_at_all(p, "FILES ("))
+		return sql_not_built(p, "INSERT OVERWRITE FILES(); use INSERT INTO FILES() with an "
+		                        "empty directory");
 	if (sql_at_all(p, "FILES (")) {
 		sql_advance(p);
 		st->files = json_object();
