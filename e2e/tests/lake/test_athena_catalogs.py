@@ -467,7 +467,9 @@ def test_resource_links(lake):
     lake.double.databases["linked"] = {"Name": "linked", "TargetDatabase": TARGET}
     lake.double.grants[arn("shared", **OWNER)] = "SELECT"
     lake.sql("INSERT INTO aws.d.to_moved VALUES (2)")
-    for table in ("aws.d.to_shared", "governed.d.to_shared", "governed.linked.shared", "aws.linked.moved"):
+    lake.refused("SELECT * FROM aws.d.to_shared", "aws.lakeformation.enabled")
+    lake.catalog("ungoverned", lake.endpoints | {"aws.lakeformation.enabled": "false"})
+    for table in ("ungoverned.d.to_shared", "governed.d.to_shared", "governed.linked.shared", "aws.linked.moved"):
         assert lake.scalar(f"SELECT sum(n) FROM {table}") == 3
     lake.refused("SELECT * FROM aws.d.to_gone", "books.gone")
     lake.refused("SELECT * FROM aws.d.cycle", "form a cycle")
@@ -491,7 +493,10 @@ def test_lake_formation_replaces_the_catalogs_keys(lake):
     lake.sql("CREATE TABLE aws.d.rates AS SELECT 1 n")
     lake.double.grants |= {arn("costs"): "SELECT", arn("rates"): "SELECT"}
     for _ in range(4):
-        assert "aws.lakeformation.enabled" in warnings(lake, "SELECT sum(n) FROM aws.d.costs")
+        lake.refused("SELECT sum(n) FROM aws.d.costs", "aws.lakeformation.enabled")
+    lake.refused("INSERT INTO aws.d.rates VALUES (2)", "aws.lakeformation.enabled")
+    lake.catalog("bypassing", lake.endpoints | {"aws.lakeformation.enabled": "false"})
+    assert lake.scalar("SELECT sum(n) FROM bypassing.d.costs") == 3
     lake.traffic.reset()
     lake.double.faults["GetTemporaryGlueTableCredentials"] = [("Throttling", False)]
     assert lake.scalar("SELECT sum(n) FROM governed.d.costs") == 3
@@ -627,17 +632,19 @@ def test_a_rest_catalogs_settings_and_fresh_keys(lake, rest):
         keys = scoped_keys(lake, "s3://lake/aws/bills", writes=False)
         vended.append(keys["SessionToken"])
         return {"metadata": metadata_of(lake, "bills")[1], "config": {
-            "scan-planning-mode": "server", "s3.access-key-id": keys["AccessKeyId"], "s3.secret-access-key": keys["SecretAccessKey"],
+            "scan-planning-mode": mode, "s3.access-key-id": keys["AccessKeyId"], "s3.secret-access-key": keys["SecretAccessKey"],
             "s3.session-token": keys["SessionToken"], "s3.session-token-expires-at-ms": str(int(time.time() + 3600) * 1000)}}
-    vended = []
+    vended, mode = [], "client"
     rest.routes["GET /v1/namespaces/a%2Eb/tables/t"] = load
     lake.catalog("vending", rest.properties | {"vended-credentials-enabled": "true", "enable_metastore_cache": "false",
                                                "aws.s3.endpoint": lake.traffic.url})
     lake.sql("DESC vending.`a.b`.t")
     lake.traffic.reset()
-    assert "scan-planning-mode" in warnings(lake, "SELECT * FROM vending.`a.b`.t")
+    assert lake.sql("SELECT * FROM vending.`a.b`.t")
     assert len(vended) > 1
     assert {r.headers["x-amz-security-token"] for r in lake.traffic.seen} == {vended[0]}
+    mode = "server"
+    lake.refused("SELECT * FROM vending.`a.b`.t", "scan-planning-mode")
 
 
 @pytest.mark.parametrize(("service", "location"), [("glue", "s3://lake/d.db/t"), ("s3tables", None)])

@@ -43,7 +43,9 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	t->age_ms = clock_mono_ms() - t->item->made_ms;
 	t->metadata = json_object_get(t->is, "metadata");
 	t->location = data_text(t->is, t->metadata ? "metadata.location" : "storage.location");
-	t->warnings = json_pack("[s*]", data_get_str(t->is, "warning"));
+	t->warnings = json_array();
+	if (data_get_str(t->is, "refusal"))
+		return err_set(m->err, -EACCES, "%s", data_text(t->is, "refusal"));
 	lake_take_keys(t);
 	if (!t->metadata && (inspected || name->version || name->at_ts))
 		return err_set(m->err, -ENOTSUP,

@@ -339,15 +339,15 @@ static void add_lake_formation(struct metastore *m, const json_t *raw, const jso
 {
 	const bool enabled = metastore_uses_lake_formation(m),
 		   registered = data_get_bool(raw, "IsRegisteredWithLakeFormation", false);
-	if (registered && !enabled) {
+	const bool bypassed = str_caseeqs(
+		str_of(s3_property(m->properties, "", METASTORE_LAKE_FORMATION)), "false");
+	if (registered && !enabled)
 		json_object_set_new(
-			table, "warning",
+			table, bypassed ? "denied" : "refusal",
 			json_string(
-				"it is registered with Lake Formation, whose grants and filters do "
-				"not apply without the catalog property \"" METASTORE_LAKE_FORMATION
-				"\""));
-		json_object_set(table, "denied", json_object_get(table, "warning"));
-	}
+				"it is registered with Lake Formation, whose grants apply only if "
+		                "the catalog sets \"" METASTORE_LAKE_FORMATION
+				"\" to true; with false, Roost ignores them and their filters"));
 	if (enabled && !registered)
 		json_object_set_new(
 			table, "denied",

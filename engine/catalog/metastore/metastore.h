@@ -1,6 +1,6 @@
 /* A session with the metastore of an external catalog.
  *
- * TABLE: {db, name, parameters:{…}, view:bool?, warning? (for its readers), denied? (the likely cause of an -EACCES),
+ * TABLE: {db, name, parameters:{…}, view:bool?, refusal? (why it must not be opened), denied? (the likely cause of an -EACCES),
  *   link:{db, name, foreign (in another account or region), via:{db, name}? (the last link on the way that is not foreign)}?
  *   (where a resource link or another spelling leads), raw (the service's own, for a commit)} and
  *   of Iceberg: metadata_location, metadata_etag? (of that file), metadata? (when the service gives it), s3? (with keys that it lends)

@@ -385,16 +385,15 @@ static int vended_storage(struct metastore *m, const char *path, const json_t *a
 	return 0;
 }
 
-static const char *warning_of(struct metastore *m, const json_t *answer)
+static const char *refusal_of(struct metastore *m, const json_t *answer)
 {
 	_cleanup_json_ json_t *login = NULL;
 	const char *mode = data_text(answer, "config.scan-planning-mode");
 	if (!*mode && login_of(m, false, &login) == 0)
 		mode = setting_of(login, "scan-planning-mode");
-	return strcasecmp(mode, "server") == 0
-	               ? "its scan-planning-mode is server, but Roost plans the scan itself, "
-	                 "without any filters of the catalog"
-	               : NULL;
+	return strcasecmp(mode, "server") == 0 ? "its scan-planning-mode is server, and Roost "
+	                                         "cannot apply the catalog's filters"
+	                                       : NULL;
 }
 
 int metastore_rest_load(struct metastore *m, const char *db, const char *name, json_t **ret)
@@ -413,7 +412,7 @@ int metastore_rest_load(struct metastore *m, const char *db, const char *name, j
 	                                           "name", name, "metadata_location",
 	                                           data_text(answer, "metadata-location"),
 	                                           "metadata", json_object_get(answer, "metadata"),
-	                                           "s3", s3, "warning", warning_of(m, answer)),
+	                                           "s3", s3, "refusal", refusal_of(m, answer)),
 	                                 ret);
 }
 
@@ -450,7 +449,7 @@ static int probe(struct metastore *m, const json_t *t, uint64_t *digest)
 	if (rc < 0 || (!answer && *digest && seen == *digest))
 		return rc;
 	const char *file = data_text(t, "metadata_location");
-	if (!*file || !data_is(answer, "metadata-location", file) || warning_of(m, answer) ||
+	if (!*file || !data_is(answer, "metadata-location", file) || refusal_of(m, answer) ||
 	    !json_equal(data_get(answer, "metadata.last-updated-ms"),
 	                data_get(t, "metadata.last-updated-ms")) ||
 	    !data_is(answer, "metadata.table-uuid", data_text(t, "metadata.table-uuid")))
