@@ -114,12 +114,16 @@ def test_the_proxy_of_the_environment(lake):
     assert all(r.path.startswith("http://localhost") for r in lake.forward.seen)
 
 
-def test_archived_objects_are_skipped(lake):
+def test_archived_objects_are_skipped_only_on_request(lake):
     glue_table(lake, "cold")
     for i, kind in enumerate(("STANDARD", "GLACIER")):
         lake.aws("s3", lake.moto_url).put_object(Bucket="lake", Key=f"cold/{i}", Body=parquet({"id": [i]}), StorageClass=kind)
     lake.catalog("cold", lake.glue_keys | {"aws.s3.endpoint": lake.moto_url})
-    assert lake.sql("SELECT * FROM cold.d.cold") == ((0,),)
+    lake.refused("SELECT * FROM cold.d.cold", "cold/1 is in Glacier", "read_restored_glacier_objects")
+    storage = lake.glue.get_table(DatabaseName="d", Name="cold")["Table"]["StorageDescriptor"]
+    lake.glue.create_table(DatabaseName="d", TableInput={"Name": "warm", "StorageDescriptor": storage,
+                                                         "Parameters": {"read_restored_glacier_objects": "false"}})
+    assert lake.sql("SELECT * FROM cold.d.warm") == ((0,),)
 
 
 def test_concurrent_queries_share_calls_and_a_refresh_opens_no_connection(lake, front):

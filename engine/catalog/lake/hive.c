@@ -4,6 +4,8 @@
 
 enum { ROW_BYTES = 50 };
 
+#define READ_RESTORED "read_restored_glacier_objects"
+
 static bool is_set(const struct lake_table *t, const char *parameter)
 {
 	return str_caseeqs(
@@ -219,8 +221,15 @@ static int add_files(const struct lake_table *t, const json_t *partition, const 
 		const json_t *file = json_array_get(files, i);
 		int64_t bytes = data_get_int(file, "bytes", 0);
 		json_t *more = NULL;
-		if (json_object_get(file, "archived") &&
-		    !is_set(t, "read_restored_glacier_objects")) /* as in Athena */
+		const bool archived = json_object_get(file, "archived");
+		if (archived && !data_get(t->is, "parameters." READ_RESTORED))
+			return err_set(t->m->err, -EINVAL,
+			               "%.250s is in Glacier; filter out its partition, or set the "
+			               "table property \"" READ_RESTORED
+			               "\" to true to read restored objects, or to false to skip "
+			               "all such objects",
+			               data_text(file, "path"));
+		if (archived && !is_set(t, READ_RESTORED))
 			continue;
 		rc = lake_add_object(t, str_of(data_text(file, "path")), bytes,
 		                     bytes / ROW_BYTES + 1, data_text(file, "etag"), objects,

@@ -346,7 +346,7 @@ static void add_lake_formation(struct metastore *m, const json_t *raw, const jso
 			table, bypassed ? "denied" : "refusal",
 			json_string(
 				"it is registered with Lake Formation, whose grants apply only if "
-		                "the catalog sets \"" METASTORE_LAKE_FORMATION
+				"the catalog sets \"" METASTORE_LAKE_FORMATION
 				"\" to true; with false, Roost ignores them and their filters"));
 	if (enabled && !registered)
 		json_object_set_new(
