@@ -147,6 +147,18 @@ def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, de
         assert t.stored() >= needed and "copied" in str(link.show_warnings())
 
 
+@pytest.mark.parametrize("catalog", ["rest", "glue", "hive"])
+def test_a_table_that_is_registered_twice_is_not_expired(lake, catalog):
+    t = Table(lake, catalog, "twin", 1)
+    lake.sql(f"CREATE DATABASE {catalog}.archive PROPERTIES ('location' = 's3://lake/{catalog}/archive')")
+    lake.judges[catalog].register_table("archive.closed", t.load().metadata_location)
+    t.write(5, "OVERWRITE")
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({ALL})", "also registered as archive.closed")
+    assert lake.sql(f"SELECT k FROM {catalog}.archive.closed") == ((0,),)
+    lake.sql(f"DROP TABLE {catalog}.archive.closed")
+    assert t.expire() == (1, ())
+
+
 @pytest.mark.parametrize("deletes", [False, True])
 def test_a_short_metadata_log_is_no_sign_of_a_copy(lake, deletes):
     t = Table(lake, "glue", f"short{deletes:d}", 4,

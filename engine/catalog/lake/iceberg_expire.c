@@ -1,4 +1,5 @@
 /* Removes snapshots from a table's metadata, by the "Snapshot Retention Policy" of Iceberg's specification. */
+#include "engine/catalog/lake/iceberg_twins.h"
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/lake/snapshots.h"
 
@@ -193,6 +194,11 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 		_cleanup_json_ json_t *next = without_expired(&view, e, now);
 		if (!next)
 			return 0;
+		/* A recognized copy deletes no files. */
+		if (!attempt &&
+		    !lake_copied_file(t->m, data_text(table, "metadata_location"), view.metadata) &&
+		    lake_check_no_twin(t) < 0)
+			return t->m->err->code;
 		json_object_update_new(seen, lake_snapshots_of(view.metadata));
 		json_decref(*base);
 		*base = json_incref(table);

@@ -1,0 +1,12 @@
+/* Finds a second registration of an Iceberg table. Both share their files, so expiring the snapshots of one damages the other.
+ *
+ * Thread: the statement's. Limits: in a catalog of over LAKE_TWIN_SEARCH_MAX tables, the search covers only the table's own database and
+ * its name in other databases. Tables that the catalog's login cannot read do not count. */
+#pragma once
+
+#include "engine/catalog/lake/lake.h"
+
+enum { LAKE_TWIN_SEARCH_MAX = 1000 };
+
+/* Returns -EINVAL, and names the other table, if there is one. */
+int lake_check_no_twin(const struct lake_table *t);
