@@ -130,8 +130,9 @@ def test_instants_are_aggregated_in_the_zone_of_the_session(lake, zone):
     both.cursor.execute(f"SET time_zone = '{zone}'")
     minutes = {"UTC": "0", "+05:30": "330", "Europe/Berlin": "if(k < 18000, 120, 60)"}[zone]
     model = f"(SELECT k, make_timestamp(epoch_us(t)) + to_minutes({minutes}) AS t FROM {table.name})"
-    for sql in ("SELECT hour(t), sum(k) FROM {} GROUP BY 1", "SELECT min(t), max(t) FROM {}") * 2:
-        assert both.check(sql.format(table.name), sql.format(model)) == USED
+    hours, ends = "SELECT hour(t), sum(k) FROM {} GROUP BY 1", "SELECT min(t), max(t) FROM {}"
+    for sql, expected in [(hours, hours.format(model)), (ends, f"SELECT arg_min(t, k), arg_max(t, k) FROM {model}")] * 2:
+        assert both.check(sql.format(table.name), expected) == USED
     both.check(*map("SELECT count(*) FROM {} WHERE t > '2024-10-27 02:30:00'".format, (table.name, model)))
 
 

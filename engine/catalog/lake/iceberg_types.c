@@ -18,6 +18,8 @@ static char *plain_type(const json_t *field, bool hive)
 	struct types_type type = lake_type(field);
 	if (type.kind == TYPES_DECIMAL)
 		return xasprintf("decimal(%d,%s%d)", type.precision, hive ? "" : " ", type.scale);
+	if (!hive && data_is(field, "stored", "TIMESTAMPTZ"))
+		return xstrdup("timestamptz");
 	if (!names[type.kind])
 		return NULL;
 	return xstrdup(hive && type.kind == TYPES_BIGINT ? "bigint" : names[type.kind]);
@@ -78,6 +80,16 @@ json_t *lake_iceberg_type(const json_t *field, int *last_id)
 	return json_pack("{s:s, s:O}", "type", "struct", "fields", kids);
 }
 
+/* A DATETIME becomes a timestamptz where the FIELD `like` has one.
+ * NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
+static void take_instants(json_t *field, const json_t *like)
+{
+	if (data_is(like, "stored", "TIMESTAMPTZ") && lake_type(field).kind == TYPES_DATETIME)
+		json_object_set_new(field, "stored", json_string("TIMESTAMPTZ"));
+	DATA_EACH(kid, field_kids(field))
+		take_instants(kid, json_array_get(field_kids(like), kid_at));
+}
+
 int lake_field_of_column(const json_t *column, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *field = NULL;
@@ -88,6 +100,7 @@ int lake_field_of_column(const json_t *column, json_t **ret, struct err *err)
 	if (!adapt(field))
 		return err_set(err, -ENOTSUP, "column '%s' cannot have the type %s",
 		               data_text(column, "name"), data_text(column, "declared"));
+	take_instants(field, json_object_get(column, "instants"));
 	json_object_update_new(field, json_pack("{s:b, s:s*}", "required",
 	                                        !data_get_bool(column, "nullable", true), "doc",
 	                                        data_get_str(column, "comment")));

@@ -72,7 +72,9 @@ const json_t *duck_lake_zone(const json_t *lake, const json_t *field)
 char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const json_t *field)
 {
 	const struct duck_lake_source source = { .zone = duck_lake_zone(lake, field) };
-	const json_t *value = json_object_get(file->values, data_text(field, "name"));
+	const char *column =
+		data_text(field, json_object_get(field, "copy_of") ? "copy_of" : "name");
+	const json_t *value = json_object_get(file->values, column);
 	const json_t *stored = field_match(file->fields, field);
 	if (duck_lake_unsupported(field))
 		return NULL;

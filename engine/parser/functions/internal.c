@@ -133,6 +133,8 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "roost_seconds_text(BIGINT) -> VARCHAR" },
 	{ .signature = "roost_seconds_time(BIGINT) -> TIME" },
 	{ .signature = "roost_sha2(VARCHAR, BIGINT) -> VARCHAR" },
+	{ .signature = "roost_shift_zone(DATETIME, VARCHAR, VARCHAR) -> DATETIME",
+	  .time = PLAN_TIME_ZONED },
 	{ .signature = "roost_sketch(ANY...) -> ANY", .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "roost_sketch_count(ANY) -> BIGINT" },
 	{ .signature = "roost_sketch_merge(ANY...) -> ANY", .flags = PLAN_FN_AGGREGATE },

@@ -18,6 +18,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/disjunction.h"
 #include "engine/planner/bind/strict.h"
+#include "engine/planner/bind/instants.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 #include "engine/parser/ast/depth.h"
@@ -564,6 +565,7 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		return rc;
 	ast_canonical(node);
 	(void)ast_walk(node, order_nulls, NULL, NULL);
+	bind_instants(&b);
 	rc = bind_checked_types(&b, targets);
 	if (rc < 0)
 		return rc;

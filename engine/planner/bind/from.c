@@ -10,6 +10,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/blame.h"
 #include "engine/planner/query/correlated.h"
+#include "engine/planner/bind/scan_columns.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -154,13 +155,14 @@ static int add_scan(struct from *f, json_t *ref, struct plan_table *t, const cha
 	autofree char *shown_as = xstrdup(called); /* it lies in ref */
 	struct plan_scan *scan = plan_query_scan(f->b->query, t);
 	struct bind_names names = { 0 }, shown = { 0 };
-	for (size_t i = 0; i < t->n_columns; i++) {
+	for (size_t i = 0, n = bind_visible_columns(f->b, t); i < n; i++) {
 		vec_push(&names, xstrdup(t->columns[i].name));
 		vec_push(&shown, xstrdup(t->columns[i].name));
 	}
 	size_t first = f->s->columns.n;
 	int rc = bind_add_relation(f->b, f->s, shown_as, in_db ? t->db : NULL, scan->name, &names,
 	                           false);
+	bind_scan_in_policy(f->b, t, f->s, first);
 	if (rc == 0)
 		rc = rename_columns(f, ref, &shown);
 	for (size_t i = 0; rc == 0 && i < shown.n; i++) {

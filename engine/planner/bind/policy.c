@@ -14,6 +14,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/strict.h"
+#include "engine/planner/bind/scan_columns.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 #include "lib/data/member.h"
@@ -95,6 +96,7 @@ int bind_policy_failed(const json_t *policy, struct err *err)
 static int bind_body(const struct protected_scan *p, json_t *policy)
 {
 	struct bind *b = p->b;
+	const char *zone = data_get_str(policy, BIND_POLICY_ZONE);
 	_cleanup_(bind_scope_free) struct bind_scope scope = { 0 };
 	vec_push(&scope.relations, (struct bind_relation){ xstrdup(""), NULL });
 	DATA_EACH(parameter, data_get(policy, "is.parameters")) {
@@ -105,8 +107,9 @@ static int bind_body(const struct protected_scan *p, json_t *policy)
 			return err_set(b->err, SQL_ERR(1054), "the table has no column '%.*s'",
 			               STR_ARG(data_str(name)));
 		vec_push(&scope.columns,
-		         (struct bind_column){ .name = xstrdup(data_text(parameter, "name")),
-		                               .expr = ast_new_column(p->name, c->name) });
+		         (struct bind_column){
+				 .name = xstrdup(data_text(parameter, "name")),
+				 .expr = bind_column_in_zone(p->table, p->name, c->name, zone) });
 	}
 	const struct bind around = *b;
 	struct bind_catalog catalog = *b->catalog;
@@ -114,6 +117,7 @@ static int bind_body(const struct protected_scan *p, json_t *policy)
 	b->catalog = &catalog;
 	b->db = data_text(policy, "db");
 	b->owner = b->in_policy = true;
+	b->policy_zone = zone;
 	b->deep++;
 	struct bind_context cx = { .b = b, .scope = &scope, .clause = "policy" };
 	const int rc = bind_key(&cx, policy, "body");
@@ -121,6 +125,7 @@ static int bind_body(const struct protected_scan *p, json_t *policy)
 	b->db = around.db;
 	b->owner = around.owner;
 	b->in_policy = false;
+	b->policy_zone = NULL;
 	b->deep--;
 	return rc;
 }
@@ -177,7 +182,8 @@ static int add_policy(struct protected_scan *p, json_t *policy)
 		return 0;
 	}
 	const char *type = !c->own ? c->type : strcmp(c->own, "json") == 0 ? "JSON" : NULL;
-	json_incref(body);
+	body = bind_mask_from_zone(p->table, p->name, c->name,
+	                           data_get_str(policy, BIND_POLICY_ZONE), json_incref(body));
 	return json_object_set_new(p->masks, c->name,
 	                           lenient(p, type ? ast_new_cast(body, type) : body));
 }

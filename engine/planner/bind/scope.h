@@ -51,8 +51,9 @@ struct bind {
 	bool owner;             /* what a view reads is bound, by its owner's rights */
 	bool athenas_view;      /* True if the view being bound has SQL_MODE_ATHENA. */
 	VEC(const struct plan_table *) protected_tables;
-	bool in_policy;     /* its tables are not those of the query's snapshot */
-	size_t views, deep; /* opened so far; around what is bound now */
+	bool in_policy;          /* its tables are not those of the query's snapshot */
+	const char *policy_zone; /* The zone of the policy that is being bound, or NULL. */
+	size_t views, deep;      /* opened so far; around what is bound now */
 	struct err *err;
 };
 

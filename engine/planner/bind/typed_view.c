@@ -7,7 +7,8 @@ void bind_typed_view(struct typed *t, json_t *ref, const struct typed_row *row)
 {
 	const json_t *fields = json_object_get(ref, BIND_VIEW_FIELDS);
 	json_t *items = NULL;
-	DATA_EACH(field, json_array_size(fields) == row->n ? fields : NULL) {
+	/* The query may have got further columns for its instants. */
+	DATA_EACH(field, json_array_size(fields) <= row->n ? fields : NULL) {
 		const char *name = data_text(field, "type");
 		if (json_object_get(field, "kind") || json_object_get(field, "unsupported") ||
 		    data_is(field, "stored", "TIME"))

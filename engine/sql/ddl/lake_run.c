@@ -205,6 +205,9 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 		return err->code;
 	if (add_columns(c, columns, err) < 0)
 		return err->code;
+	DATA_EACH(column, described)
+		json_object_set(json_array_get(columns, column_at), "instants",
+		                json_object_get(column, "instants"));
 	/* Some catalogs cannot drop the table again. */
 	_cleanup_json_ json_t *trial = json_pack("{s:s, s:O}", "db", x->db, "columns", columns);
 	if (sql_policies_change(s, c->policies, trial, err) < 0)

@@ -15,7 +15,8 @@
 #include "lib/base/vec.h"
 
 enum { SQL_CHANGE_DELETE = -1 };
-/* This key in a column's `generated` names another column. The column repeats that stored value, or is NULL where a clause assigns it. */
+/* This key in a column's `generated` names another column. The column repeats that stored value, or is NULL where a clause assigns it,
+ * unless the caller fills it. */
 #define SQL_CHANGE_COPY_OF "copy_of"
 
 struct sql_change_value {

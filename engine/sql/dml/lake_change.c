@@ -15,6 +15,7 @@
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/query/float_literals.h"
+#include "engine/planner/bind/instants.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -24,6 +25,7 @@ struct attempt {
 	struct sql_external *x;
 	json_t *output;
 	json_t *columns;  /* The output's columns before the row ID. */
+	json_t *copies;   /* The FIELDs of the UTC copies among them. */
 	json_t *policies; /* The target's policies that restrict the user, or NULL. */
 	struct sql_change plan;
 	struct sql_subset subset;
@@ -36,30 +38,52 @@ static void attempt_clear(struct attempt *a)
 	sql_change_clear(&a->plan);
 	json_decref(a->policies);
 	json_decref(a->columns);
+	json_decref(a->copies);
 	json_decref(a->output);
 	sql_external_free(a->x);
 }
 
 /* == the target ============================================================================================== */
-/* Gives the output a column for each copy of lake_target.h. */
 static void add_copies(struct attempt *a)
 {
-	json_t *lake = json_object_get(a->output, "lake");
-	json_object_set_new(lake, "zone", sql_external_zone(&a->cx));
-	json_t *fields = json_deep_copy(a->x->table->fields);
-	json_object_set_new(lake, "fields", fields);
-	a->columns = json_copy(json_object_get(a->output, "columns"));
-	json_object_set(a->output, "columns", a->columns);
-	_cleanup_json_ json_t *copies = sql_lake_copies(fields, json_object_get(lake, "zone"));
-	DATA_EACH(copy, copies) {
-		json_object_set(field_by_name(fields, data_text(copy, "copy_of")), "copy",
-		                json_object_get(copy, "name"));
-		json_array_append_new(a->columns,
-		                      json_pack("{s:s, s:s, s:b, s:{s:s}}", "name",
-		                                data_text(copy, "name"), "type",
-		                                data_text(copy, "type"), "nullable", 1, "generated",
-		                                SQL_CHANGE_COPY_OF, data_text(copy, "copy_of")));
-	}
+	a->copies = sql_lake_output_copies(a->output, sql_external_zone(&a->cx));
+	a->columns = json_incref(json_object_get(a->output, "columns"));
+	DATA_EACH(copy, a->copies)
+		json_object_set_new(
+			field_by_name(a->columns, data_text(copy, "name")), "generated",
+			json_pack("{s:s}", SQL_CHANGE_COPY_OF, data_text(copy, "copy_of")));
+}
+
+/* Returns the position in the change's query of the value that a clause assigns to the column. */
+static json_int_t position_of(const struct attempt *a, int action, const char *column)
+{
+	const struct sql_change *c = &a->plan;
+	for (size_t i = 0; i < c->values.n; i++)
+		if (c->values.v[i].action == action &&
+		    data_is(json_array_get(a->columns, c->values.v[i].column), "name", column))
+			return (json_int_t)(c->direct ? c->values.v[i].column
+			                              : json_array_size(a->columns) + 1 + i);
+	return -1;
+}
+
+/* Where a clause assigns a column, the binder fills its copy with the value's UTC form. */
+static void mark_copies(const struct attempt *a, json_t *query)
+{
+	_cleanup_json_ json_t *marks = json_array();
+	DATA_EACH(copy, a->copies)
+		for (size_t i = 0; i < a->plan.values.n; i++) {
+			const struct sql_change_value v = a->plan.values.v[i];
+			const json_int_t to = position_of(a, v.action, data_text(copy, "name"));
+			if (to >= 0 && data_is(json_array_get(a->columns, v.column), "name",
+			                       data_text(copy, "copy_of")))
+				json_array_append_new(
+					marks, json_pack("{s:I, s:I, s:O}", "from",
+				                         position_of(a, v.action,
+				                                     data_text(copy, "copy_of")),
+				                         "to", to, "field", copy));
+		}
+	if (json_array_size(marks))
+		json_object_set(query, BIND_COPIES, marks);
 }
 
 static int open_target(struct attempt *a)
@@ -186,6 +210,7 @@ static int execute(struct attempt *a, const char *run_id)
 		rc = sql_check_float_literals(q.ast, a->columns, a->err);
 	if (rc < 0)
 		return rc;
+	mark_copies(a, q.ast);
 	sql_query_watch(&q, in.query, NULL);
 	rc = sql_query_execute(&q, in.query, run_id, &answer);
 	if (rc == 0)

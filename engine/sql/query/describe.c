@@ -33,6 +33,7 @@
 #include "engine/common/types/mismatch.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/sql/query/type_check.h"
+#include "engine/planner/bind/instants.h"
 #include "lib/data/json.h"
 
 int sql_query_open_view(struct sql_query *q, const struct meta_view *v, json_t **ret_node)
@@ -479,6 +480,9 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	int rc = sql_query_normalise(&q, query);
 	if (rc == 0)
 		rc = sql_query_parse(&q);
+	_cleanup_json_ json_t *instants = json_array();
+	if (rc == 0 && !name)
+		json_object_set(q.ast, BIND_INSTANTS, instants);
 	if (rc == 0)
 		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast),
 		                &q.attempt.bound, err);
@@ -486,6 +490,9 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 		sql_query_report(&q, q.attempt.bound->warnings);
 	if (rc == 0)
 		rc = add_columns(&q, columns);
+	DATA_EACH(field, instants)
+		if (json_is_object(field))
+			json_object_set(json_array_get(columns, field_at), "instants", field);
 	if (rc == 0)
 		*ret_columns = json_incref(columns);
 	if (rc == 0 && ret_tables)

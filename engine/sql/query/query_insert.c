@@ -24,6 +24,8 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/sql/query/float_literals.h"
+#include "engine/planner/bind/instants.h"
+#include "engine/sql/query/external/lake_target.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -245,6 +247,38 @@ static int check_external_policies(const struct sql_query *q, const struct sql_i
 	return sql_policy_guard_output(q->cx, policies, x->name, output, q->err);
 }
 
+typedef VEC(const char *) column_names;
+
+static void column_names_free(column_names *names)
+{
+	vec_free(names);
+}
+
+/* The binder appends a value for each UTC copy to the query, so the statement's list of columns grows too. It borrows from `names`. */
+static void insert_copies(json_t *query, const json_t *copies, const json_t *columns,
+                          struct sql_insert *insert, column_names *names)
+{
+	const struct insert given = { .rq = insert };
+	json_t *marks = json_array();
+	for (size_t i = 0; i < insert->n; i++)
+		vec_push(names, insert->columns[i]);
+	DATA_EACH(copy, copies) {
+		const char *column = data_text(copy, "copy_of");
+		size_t at = 0;
+		while (!data_is(json_array_get(columns, at), "name", column))
+			at++;
+		json_t *from = insert->by_name ? json_string(column)
+		                               : json_integer(source_of(&given, at, column));
+		json_array_append_new(marks, json_pack("{s:o, s:O, s:s}", "from", from, "field",
+		                                       copy, "name", data_text(copy, "name")));
+		vec_push(names, data_text(copy, "name"));
+	}
+	json_object_set_new(query, BIND_COPIES, marks);
+	insert->added += json_array_size(copies);
+	insert->n = insert->n ? names->n : 0;
+	insert->columns = names->v;
+}
+
 static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
@@ -262,8 +296,13 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	_cleanup_json_ json_t *target = sql_external_target(x);
 	if (check_external_policies(q, insert, x, output) < 0)
 		return q->err->code;
-	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
-	struct insert in = { insert, json_object_get(output, "columns"),
+	_cleanup_json_ json_t *copies = sql_lake_output_copies(output, sql_external_zone(q->cx));
+	_cleanup_(column_names_free) column_names names = { 0 };
+	struct sql_insert extended = *insert;
+	if (json_array_size(copies))
+		insert_copies(q->ast, copies, json_object_get(output, "columns"), &extended,
+		              &names);
+	struct insert in = { &extended, json_object_get(output, "columns"),
 		             .session = q->cx->session };
 	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
 	struct sql_insert written = *insert;

@@ -6,6 +6,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/query/prune/witness.h"
 #include "engine/planner/query/rules.h"
+#include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 #include "lib/data/shared_copy.h"
 
@@ -114,7 +115,8 @@ static json_t *rising_operand(json_t *e, int *additions)
 	if (data_is(e, "type_expr.type_name", "DATE") ||
 	    data_is(e, "type_expr.type_name", "TIMESTAMP"))
 		return json_object_get(e, "child");
-	if (str_eqs(name, "roost_moment"))
+	/* The witness of an instant has a margin of a day, which exceeds any step back of the clocks. */
+	if (str_eqs(name, "roost_moment") || str_eqs(name, PLAN_SHIFT_ZONE))
 		return ast_argument(e, 0);
 	if (str_eqs(name, "date_trunc") && is_constant(ast_argument(e, 0)))
 		return ast_argument(e, 1);

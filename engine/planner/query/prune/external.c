@@ -12,6 +12,7 @@
 #include "engine/planner/query/prune/scan.h"
 #include "engine/planner/query/prune/tuples.h"
 #include "engine/planner/query/rules.h"
+#include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
 struct external {
@@ -77,7 +78,8 @@ static bool is_partition_column(void *external, const char *column)
 static enum plan_axis axis_of(void *external, const char *column)
 {
 	struct external *x = external;
-	const struct types_type type = lake_type(field_by_name(x->lake->fields, column));
+	const struct types_type type =
+		lake_type(field_by_name(x->lake->fields, plan_original_name(x->table, column)));
 	if (types_is_time(type))
 		return PLAN_AXIS_DAYS;
 	if (!types_kind_is_machine_integer(type.kind) || !json_array_size(partitioning_of(x)))

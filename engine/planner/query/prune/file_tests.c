@@ -4,6 +4,7 @@
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
 enum { CONSTANTS_MAX = 2000, TYPE_TEXT_MAX = 256 };
@@ -27,7 +28,10 @@ static const json_t *field_of(const struct plan_file_tester *p, const json_t *e,
                               size_t *ret_column)
 {
 	const char *relation = NULL, *name = NULL;
-	DATA_EACH(f, ast_column(e, &relation, &name) ? p->lake->fields : NULL) {
+	/* A range in a named zone has a margin of a day, so it also holds for the column's copy in UTC. */
+	if (ast_column(e, &relation, &name))
+		name = plan_original_name(p->table, name);
+	DATA_EACH(f, name ? p->lake->fields : NULL) {
 		*ret_column = f_at;
 		if (data_is(f, "name", name))
 			return f;

@@ -5,6 +5,7 @@
 #include "engine/common/types/names.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
 #define SECOND ((int64_t)1000 * 1000)
@@ -197,7 +198,7 @@ struct plan_witness plan_find_witness(struct plan_pruner *p, const struct plan_t
 	const struct lake_table *lake = iceberg_of(p, t);
 	const char *type = plan_column_type(t, column);
 	if (lake)
-		return iceberg_witness(lake, t, column, max);
+		return iceberg_witness(lake, t, plan_original_name(t, column), max);
 	const bool has_files = t->partitions && !t->partial && !t->inverted;
 	DATA_EACH(element, has_files ? json_object_get(t->partitions->by, "columns") : NULL)
 		if (str_caseeqs(str_of(data_text(element, "name")), column) &&

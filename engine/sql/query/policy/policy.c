@@ -15,6 +15,7 @@
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/vars.h"
+#include "engine/planner/bind/scan_columns.h"
 #include "lib/data/json.h"
 
 enum { BOTH_KINDS = SQL_POLICY_ROWS | SQL_POLICY_MASKS, LOOKUP_MS = 300000 };
@@ -228,7 +229,7 @@ static bool is_written(const struct sql_query *q, const struct plan_table *t)
 	return t->lake && strcmp(source, target) == 0;
 }
 
-/* The target of a change has a second column for each one with instants (lake_target.h). */
+/* A change can name the UTC copies of its target (lake_target.h). */
 static void mask_copies(const struct plan_table *t, json_t *policies)
 {
 	DATA_EACH(field, json_object_get(t->lake, "fields")) {
@@ -263,6 +264,9 @@ static int policies_of(void *query, const struct plan_table *t, bool target, jso
 	mask_copies(t, policies);
 	for (size_t i = json_array_size(policies); i-- > 0;) {
 		json_t *policy = json_array_get(policies, i);
+		const struct sql_query_context body = sql_body_context(q->cx, "", 0);
+		json_object_set_new(policy, BIND_POLICY_ZONE,
+		                    json_string(*body.zone ? body.zone : "UTC"));
 		if (!json_object_get(policy, "column"))
 			q->retry.policies.may_read_hidden |= !q->retry.barriers;
 		else if (

@@ -6,6 +6,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/mv_definer.h"
 #include "engine/sql/query/views/mv_priv.h"
+#include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
 static json_t *places_of(const struct sql_query *q)
@@ -29,8 +30,13 @@ json_t *sql_mv_types(const struct plan_query *def)
 	plan_mark_used(written, def->unmerged ? def->unmerged : def->node);
 	for (size_t i = 0; i < def->n_scans; i++) {
 		const struct plan_table *t = def->scans[i].table;
+		bool *used = written->scans[i].used;
+		for (size_t k = 0; k < t->n_columns; k++) /* A UTC copy counts as its column. */
+			for (size_t of = 0; used[k] && plan_is_copy(t, k) && of < k; of++)
+				used[of] |= strcmp(t->columns[of].name,
+				                   plan_original_name(t, t->columns[k].name)) == 0;
 		for (size_t k = 0; k < t->n_columns; k++)
-			if (written->scans[i].used[k])
+			if (used[k] && !plan_is_copy(t, k))
 				(void)buf_addf(&all, "%s %s\n", t->columns[k].name,
 				               t->columns[k].type);
 	}

@@ -1,0 +1,169 @@
+"""A timestamptz stays an instant in a zone with daylight saving. The model is DuckDB on the same values in UTC."""
+import collections
+import datetime
+import re
+import zoneinfo
+
+import duckdb
+import pyarrow as pa
+import pytest
+from lake_fixture import Lake
+from pyiceberg.transforms import DayTransform
+
+ZONE = "America/New_York"
+LOCAL = {"init_command": f"SET time_zone = '{ZONE}'", "database": "glue.d"}
+INSTANT = pa.timestamp("us", "UTC")
+SCHEMA = pa.schema({"k": pa.int64(), "t": INSTANT, "s": pa.struct({"t": INSTANT, "n": pa.int64()})})
+# The clocks go back at 06:00 UTC, so 05:10 and 06:10 are both 01:10.
+TIMES = ["04:50", "05:10", "05:50", "06:10", "06:10", "06:40", "07:20", None]
+
+
+def at(time, day=2):
+    return time and datetime.datetime.fromisoformat(f"2025-11-{day:02} {time}+00:00")
+
+
+def rows_of(times):
+    return [{"k": k, "t": at(time), "s": {"t": at(time), "n": k}} for k, time in enumerate(times)]
+
+
+ROWS = {"a": rows_of(TIMES), "b": rows_of(["05:10", "05:50"])}
+
+
+def create(lake, name, rows):
+    lake.judges["glue"].create_table(f"d.{name}", SCHEMA).append(pa.Table.from_pylist(rows, SCHEMA))
+
+
+def stored(lake, name):
+    return lake.iceberg_table("glue", name).scan().to_arrow().sort_by("k").to_pylist()
+
+
+@pytest.fixture(name="lake", scope="module")
+def running_lake():
+    with Lake(be=1, cn=0) as lake:
+        lake.sql("CREATE DATABASE own")
+        for name, rows in ROWS.items():
+            create(lake, name, rows)
+        yield lake
+
+
+@pytest.fixture(name="model", scope="module")
+def duckdb_in_utc():
+    duck = duckdb.connect()
+    duck.sql("SET default_null_order = 'NULLS_FIRST_ON_ASC_LAST_ON_DESC'")
+    naive = pa.schema({"k": pa.int64(), "t": pa.timestamp("us"), "s": pa.struct({"t": pa.timestamp("us"), "n": pa.int64()})})
+    for name, rows in ROWS.items():
+        duck.from_arrow(pa.Table.from_pylist(rows, naive)).create(name)
+    return duck
+
+
+def shown(value):
+    if not isinstance(value, datetime.datetime):
+        return value
+    return value.replace(tzinfo=datetime.UTC).astimezone(zoneinfo.ZoneInfo(ZONE)).replace(tzinfo=None)
+
+
+@pytest.mark.parametrize("query", [
+    "SELECT a.k, b.k, a.t FROM a JOIN b USING (t)",
+    "SELECT a.k, b.k FROM a LEFT JOIN b ON a.t > b.t",
+    "SELECT a.k FROM a JOIN b ON a.s.t = b.t",
+    "SELECT k FROM a WHERE t IN (SELECT t FROM b)",
+    "SELECT k FROM a WHERE t NOT IN (SELECT t FROM b UNION ALL SELECT min(t) FROM a)",
+    "SELECT k FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.t = a.t)",
+    "SELECT k FROM a WHERE t > (SELECT coalesce(max(t), '1900-01-01') FROM b)",
+    "SELECT k FROM a WHERE t > (SELECT max(t) FROM b) - INTERVAL 10 MINUTE",
+    "SELECT a.k, b.k FROM a, b WHERE a.t BETWEEN b.t AND b.t + INTERVAL 30 MINUTE",
+    "SELECT a.k, b.k FROM a LEFT JOIN b ON a.k = b.k WHERE a.t <= coalesce(b.t, '9999-12-31 23:59:59')",
+    "SELECT t, count(*) FROM a GROUP BY t",
+    "SELECT t, count(*) FROM a GROUP BY ROLLUP (t)",
+    "SELECT count(DISTINCT t), min(t), max(t), max_by(k, t) FROM a WHERE k < 4",
+    "SELECT DISTINCT t FROM a ORDER BY t DESC LIMIT 4",
+    "SELECT t FROM a UNION SELECT t FROM b",
+    "SELECT t FROM a EXCEPT SELECT t FROM b",
+    "SELECT k, t FROM a UNION ALL SELECT k + 10, t FROM b ORDER BY 2, 1",
+    "SELECT k, t FROM a ORDER BY t DESC, k LIMIT 4",
+    "SELECT k, row_number() OVER (ORDER BY t, k), count(*) OVER (PARTITION BY t), lag(t) OVER (ORDER BY k) FROM a",
+    "SELECT a.k, greatest(a.t, b.t) FROM a, b WHERE a.k < 7",
+    ("WITH c AS (SELECT t AS u, count(*) AS n FROM a GROUP BY 1) SELECT c.n, d.u FROM c JOIN (SELECT max(u) AS u FROM c WHERE n = 2) d "
+     "ON c.u >= d.u")])
+def test_queries(lake, model, query):
+    expected = [tuple(map(shown, row)) for row in model.sql(query).fetchall()]
+    arrange = list if re.search(r"ORDER BY [^)]*$", query) else collections.Counter
+    for _ in range(3):  # The last run has a cached plan.
+        assert arrange(lake.sql(query, **LOCAL)) == arrange(expected)
+
+
+def test_elapsed_time_and_local_times(lake):
+    query = ("SELECT unix_timestamp(a.t), timestampdiff(MINUTE, b.t, a.t), convert_tz(a.t, @@time_zone, 'UTC') "
+             "FROM a, b WHERE a.k = 3 AND b.k = 1")
+    assert lake.sql(query, **LOCAL) == ((at("06:10").timestamp(), 20, at("06:10").replace(tzinfo=None)),)
+    assert lake.sql("SELECT k FROM a WHERE t = '2025-11-02 01:10:00' ORDER BY k", **LOCAL) == ((1,), (3,), (4,))
+    assert len(lake.sql("SELECT * FROM a", **LOCAL)[0]) == len(SCHEMA)
+
+
+@pytest.mark.parametrize(("name", "statement"), [
+    ("appended", "INSERT INTO {} SELECT * FROM a WHERE k > 1"),
+    ("watermark", "INSERT INTO {0} SELECT * FROM a WHERE t > (SELECT max(t) FROM {0}) OR t IS NULL"),
+    ("listed", "INSERT INTO {} (s, k, t) SELECT DISTINCT s, k, t FROM a WHERE k > 1 ORDER BY k LIMIT 9"),
+    ("named", "INSERT INTO {} BY NAME SELECT s, t, k FROM a WHERE k > 1"),
+    ("replaced", "INSERT OVERWRITE {0} SELECT * FROM {0} UNION ALL SELECT * FROM a WHERE k > 1"),
+    ("merged", "MERGE INTO {} p USING a ON p.t = a.t WHEN MATCHED THEN UPDATE SET k = a.k "
+               "WHEN NOT MATCHED THEN INSERT VALUES (a.k, a.t, a.s)")])
+def test_copies(lake, name, statement):
+    create(lake, name, ROWS["a"][:2])
+    lake.sql(statement.format(name), **LOCAL)
+    assert stored(lake, name) == ROWS["a"]
+
+
+def test_changes(lake):
+    create(lake, "changed", [row | {"t": None} for row in ROWS["a"]])
+    lake.sql("UPDATE changed SET t = s.t", **LOCAL)
+    assert stored(lake, "changed") == ROWS["a"]
+    lake.sql("DELETE FROM changed WHERE t IN (SELECT t FROM b)", **LOCAL)
+    lake.sql("INSERT INTO changed (k, t) VALUES (9, '2025-11-02 03:00:00')", **LOCAL)
+    assert stored(lake, "changed") == [ROWS["a"][0], *ROWS["a"][3:], {"k": 9, "t": at("08:00"), "s": None}]
+
+
+@pytest.mark.parametrize("zone", ["UTC", ZONE])
+def test_create_table_as_keeps_the_type(lake, zone):
+    name = f"created{len(zone)}"
+    lake.sql(f"CREATE TABLE glue.d.{name} AS SELECT * FROM glue.d.a", init_command=f"SET time_zone = '{zone}'")
+    assert stored(lake, name) == ROWS["a"]
+
+
+def test_create_table_as_can_store_local_times(lake):
+    lake.sql("CREATE TABLE glue.d.clocks AS SELECT k, convert_tz(t, @@time_zone, @@time_zone) AS t FROM a", **LOCAL)
+    assert [row["t"] for row in stored(lake, "clocks")] == [shown(at(time)) for time in TIMES]
+
+
+def test_pruning(lake):
+    table = lake.judges["glue"].create_table("d.daily", SCHEMA)
+    table.update_spec().add_field("t", DayTransform(), "day").commit()
+    lake.sql("INSERT INTO glue.d.daily (k, t) VALUES " + ", ".join(f"({day}, '2025-11-{day:02} 12:00:00')" for day in range(1, 21)))
+    for query in ("SELECT t, count(*) FROM daily WHERE t >= '2025-11-19' GROUP BY t", "SELECT max(t) FROM daily",
+                  "SELECT k FROM daily WHERE t = (SELECT max(t) FROM daily)",
+                  "SELECT k FROM daily WHERE t >= date_trunc('day', (SELECT max(t) FROM daily))",
+                  "SELECT x.k FROM daily x JOIN daily y ON x.t = y.t WHERE y.t >= '2025-11-19'"):
+        files = re.findall(r"files=(\d+)/20", lake.explain(query, **LOCAL))
+        assert files and all(int(n) <= 5 for n in files), (query, files)
+    assert lake.sql("SELECT k FROM daily WHERE t = (SELECT max(t) FROM daily)", **LOCAL) == ((20,),)
+
+
+def test_a_materialized_view_keeps_instants_apart(lake):
+    query = "SELECT k % 2 AS odd, max(t) AS latest, count(DISTINCT t) AS n FROM glue.d.a WHERE k < 4 GROUP BY 1"
+    lake.sql(f"CREATE MATERIALIZED VIEW own.latest REFRESH DEFERRED MANUAL AS {query}", init_command=LOCAL["init_command"])
+    lake.sql("REFRESH MATERIALIZED VIEW own.latest WITH SYNC MODE")
+    assert lake.sql("SELECT * FROM own.latest ORDER BY 1") == ((0, shown(at("05:50")), 2), (1, shown(at("06:10")), 2))
+
+
+@pytest.mark.parametrize("zone", ["UTC", "+09:00", ZONE])
+def test_a_sessions_zone_does_not_move_a_policy(lake, zone):
+    name, session = f"guarded{len(zone)}", {"init_command": f"SET time_zone = '{zone}'"}
+    create(lake, name, ROWS["a"])
+    lake.sql(f"CREATE ROW ACCESS POLICY own.{name} AS (t DATETIME) RETURNS BOOLEAN -> t < '2025-11-02 06:30:00'")
+    lake.sql(f"CREATE MASKING POLICY own.late_{name} AS (t DATETIME) RETURNS DATETIME -> "
+             "if(t < '2025-11-02 05:00:00', CAST('2025-01-01' AS DATETIME), t)")
+    lake.sql(f"ALTER TABLE glue.d.{name} ADD ROW ACCESS POLICY own.{name} ON (t)")
+    lake.sql(f"ALTER TABLE glue.d.{name} MODIFY COLUMN t SET MASKING POLICY own.late_{name}")
+    masked = datetime.datetime(2025, 1, 1, tzinfo=datetime.UTC)
+    assert lake.sql(f"SELECT k, unix_timestamp(t) FROM glue.d.{name} ORDER BY k", **session) == tuple(
+        (k, time.timestamp()) for k, time in enumerate([masked, *map(at, TIMES[1:5])]))

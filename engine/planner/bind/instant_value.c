@@ -1,0 +1,328 @@
+#include "engine/planner/bind/instant_value.h"
+
+#include "engine/common/formats/field.h"
+#include "engine/common/types/value.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/definition.h"
+#include "engine/planner/query/copies.h"
+#include "lib/data/json.h"
+
+/* NOLINTBEGIN(misc-no-recursion): AST_DEPTH_MAX */
+
+struct column {
+	struct instant_value value;
+	size_t utc; /* The position of its UTC form, or 0 until that is needed. */
+};
+
+struct relation {
+	json_t *node, *names;
+	VEC(struct column) columns;
+};
+
+static void relation_free(void *relation)
+{
+	struct relation *r = relation;
+	vec_free(&r->columns);
+	free(r);
+}
+
+void bind_instants_init(struct instants *in, struct plan_query *q, const char *zone)
+{
+	*in = (struct instants){ q, zone, map_new(relation_free), json_object() };
+}
+
+void bind_instants_release(struct instants *in)
+{
+	map_free(in->relations);
+	json_decref(in->aliases);
+}
+
+/* == queries ================================================================================================= */
+json_t *bind_instant_parts(const json_t *node)
+{
+	static const char *const sides[] = { "left", "right" };
+	json_t *parts = json_array();
+	json_array_extend(parts, json_object_get(node, "children"));
+	for (size_t i = 0; i < ARRAY_LEN(sides); i++)
+		if (json_is_object(json_object_get(node, sides[i])))
+			json_array_append(parts, json_object_get(node, sides[i]));
+	return parts;
+}
+
+size_t bind_instant_width(const json_t *node)
+{
+	_cleanup_json_ json_t *parts = bind_instant_parts(node);
+	return json_array_size(parts) ? bind_instant_width(json_array_get(parts, 0))
+	                              : json_array_size(json_object_get(node, "select_list"));
+}
+
+bool bind_instant_is_distinct(const json_t *node)
+{
+	if (data_is(node, "type", "SET_OPERATION_NODE"))
+		return !data_is(node, "setop_type", "UNION") ||
+		       !data_get_bool(node, "setop_all", false);
+	DATA_EACH(modifier, json_object_get(node, "modifiers"))
+		if (data_is(modifier, "type", "DISTINCT_MODIFIER") &&
+		    !data_get(modifier, "distinct_on_targets.0"))
+			return true;
+	return false;
+}
+
+void bind_instant_add_relation(struct instants *in, const char *name, json_t *node, json_t *names)
+{
+	struct relation *r = xcalloc(1, sizeof(*r));
+	*r = (struct relation){ .node = node, .names = names };
+	for (size_t i = 0, n = bind_instant_width(node); i < n; i++)
+		vec_push(&r->columns,
+		         ((struct column){ .value = bind_instant_of_column(in, node, i) }));
+	map_put(in->relations, name, r);
+}
+
+/* Returns NULL for a column of a scan, of VALUES or of a table function. */
+static struct column *derived_column(const struct instants *in, const char *relation,
+                                     const char *name, struct relation **ret_relation)
+{
+	const char *entry = json_string_value(json_object_get(in->aliases, relation));
+	struct relation *r = map_get(in->relations, entry ? entry : relation);
+	uint64_t at = 0;
+	if (!r || *name != 'c' || str_to_u64(str_of(name + 1), &at) < 0 || at >= r->columns.n)
+		return NULL;
+	*ret_relation = r;
+	return &r->columns.v[at];
+}
+
+/* == values ================================================================================================== */
+static struct instant_value of_kind(enum instant_kind kind)
+{
+	return (struct instant_value){ .kind = kind };
+}
+
+static struct instant_value of_field(const json_t *field)
+{
+	if (plan_has_instants(field))
+		return (struct instant_value){ INSTANT_ALWAYS, field_kids(field) ? field : NULL };
+	return of_kind(types_is_time(types_parse(data_text(field, "type"))) ? INSTANT_LOCAL
+	                                                                    : INSTANT_NEVER);
+}
+
+static struct instant_value of_column(const struct instants *in, const char *relation,
+                                      const char *name)
+{
+	struct relation *r = NULL;
+	const struct column *c = derived_column(in, relation, name, &r);
+	const struct plan_scan *s = c ? NULL : plan_query_find(in->q, relation);
+	if (!s)
+		return c ? c->value : of_kind(INSTANT_NEVER);
+	const json_t *field = field_by_name(field_kids(s->table->lake), name);
+	if (plan_keeps_instants(s->table, field))
+		return of_field(field);
+	return of_kind(types_is_time(types_parse(plan_column_type(s->table, name)))
+	                       ? INSTANT_LOCAL
+	                       : INSTANT_NEVER);
+}
+
+/* The value of an expression or column that takes each row from one of the two. */
+static struct instant_value either(struct instant_value a, struct instant_value b)
+{
+	if (a.kind <= INSTANT_LOCAL && b.kind <= INSTANT_LOCAL)
+		return a.kind < b.kind ? a : b;
+	if (a.kind > INSTANT_LOCAL && b.kind > INSTANT_LOCAL &&
+	    !plan_has_same_instants(a.nested, b.nested))
+		return of_kind(INSTANT_NEVER);
+	const bool whole = (a.kind == INSTANT_LOCAL || a.kind == INSTANT_ALWAYS) &&
+	                   (b.kind == INSTANT_LOCAL || b.kind == INSTANT_ALWAYS);
+	return (struct instant_value){ whole ? INSTANT_ALWAYS : INSTANT_PARTLY,
+		                       a.nested ? a.nested : b.nested };
+}
+
+static bool is_coalesce(const json_t *e)
+{
+	return data_is(e, "type", "OPERATOR_COALESCE");
+}
+
+/* Returns a new array of the operands of which e returns one unchanged. */
+static json_t *choices_of(const json_t *e)
+{
+	json_t *choices = json_array();
+	const struct str name = str_of(ast_str(e, "function_name"));
+	if (is_coalesce(e))
+		json_array_extend(choices, json_object_get(e, "children"));
+	DATA_EACH(check, json_object_get(e, "case_checks"))
+		json_array_append(choices, json_object_get(check, "then_expr"));
+	if (json_is_object(json_object_get(e, "else_expr")))
+		json_array_append(choices, json_object_get(e, "else_expr"));
+	for (size_t i = 1; str_eqs(name, "if") && i < ast_arg_count(e); i++)
+		json_array_append(choices, ast_argument(e, i));
+	return choices;
+}
+
+static struct instant_value of_choice(const struct instants *in, const json_t *e,
+                                      const json_t *choices)
+{
+	struct instant_value all = of_kind(INSTANT_LOCAL);
+	DATA_EACH(choice, choices) {
+		/* A NULL in the UTC form would choose a later operand. */
+		if (is_coalesce(e) && (all.kind == INSTANT_NEVER || all.kind == INSTANT_PARTLY))
+			return of_kind(INSTANT_NEVER);
+		const struct instant_value one = bind_instant_of(in, choice),
+					   both = either(all, one);
+		if (one.kind > INSTANT_LOCAL && both.kind == INSTANT_NEVER)
+			return both;
+		all = both;
+	}
+	return all;
+}
+
+/* Returns the operand of a conversion that leaves a DATETIME as it is, or NULL. */
+static json_t *unconverted(const json_t *e)
+{
+	if (ast_is(e, "CAST") &&
+	    types_parse(data_text(e, "type_expr.type_name")).kind == TYPES_DATETIME)
+		return json_object_get(e, "child");
+	return data_is(e, "function_name", "roost_moment") ? ast_argument(e, 0) : NULL;
+}
+
+/* Returns operand i of s.name, or NULL for another expression. */
+static json_t *member_operand(const json_t *e, size_t i)
+{
+	if (data_is(e, "type", "STRUCT_EXTRACT"))
+		return json_array_get(json_object_get(e, "children"), i);
+	return data_is(e, "function_name", "struct_extract") ? ast_argument(e, i) : NULL;
+}
+
+static struct instant_value of_member(const struct instants *in, const json_t *e)
+{
+	const struct instant_value outer = bind_instant_of(in, member_operand(e, 0));
+	const char *name = plan_constant(member_operand(e, 1), "STRING");
+	if (outer.kind != INSTANT_ALWAYS || !name || !data_is(outer.nested, "kind", "struct"))
+		return of_kind(INSTANT_NEVER);
+	return of_field(field_by_name(field_kids(outer.nested), name));
+}
+
+static bool is_from_utc(const struct instants *in, const json_t *e)
+{
+	return data_is(e, "function_name", PLAN_SHIFT_ZONE) &&
+	       data_is(ast_argument(e, 1), "literal.text", "UTC") &&
+	       data_is(ast_argument(e, 2), "literal.text", in->zone);
+}
+
+static bool is_time(const json_t *e)
+{
+	const struct plan_defined *f = plan_defined(plan_function_of(e));
+	const char *text = plan_constant(e, "STRING");
+	return data_is(e, "literal.kind", "NULL_LITERAL") ||
+	       (text && types_time_of(str_of(text), &(int64_t){ 0 })) ||
+	       (ast_is(e, "CAST") &&
+	        types_is_time(types_parse(data_text(e, "type_expr.type_name")))) ||
+	       (f && types_is_time(f->result.type));
+}
+
+struct instant_value bind_instant_of(const struct instants *in, const json_t *e)
+{
+	const char *relation = NULL, *name = NULL;
+	if (ast_column(e, &relation, &name))
+		return of_column(in, relation, name);
+	if (is_from_utc(in, e))
+		return of_kind(INSTANT_ALWAYS);
+	if (member_operand(e, 1))
+		return of_member(in, e);
+	if (unconverted(e)) {
+		const struct instant_value inner = bind_instant_of(in, unconverted(e));
+		return inner.kind > INSTANT_LOCAL && !inner.nested ? inner : of_kind(INSTANT_LOCAL);
+	}
+	_cleanup_json_ json_t *choices = choices_of(e);
+	if (json_array_size(choices))
+		return of_choice(in, e, choices);
+	return of_kind(is_time(e) ? INSTANT_LOCAL : INSTANT_NEVER);
+}
+
+struct instant_value bind_instant_of_column(const struct instants *in, const json_t *node, size_t i)
+{
+	_cleanup_json_ json_t *parts = bind_instant_parts(node);
+	struct instant_value all = of_kind(INSTANT_LOCAL);
+	if (data_is(node, "type", "RECURSIVE_CTE_NODE") || i >= bind_instant_width(node))
+		return of_kind(INSTANT_NEVER);
+	if (!json_array_size(parts))
+		all = bind_instant_of(in, json_array_get(json_object_get(node, "select_list"), i));
+	DATA_EACH(part, parts) {
+		const struct instant_value one = bind_instant_of_column(in, part, i);
+		all = either(all, one);
+		/* INTERSECT and EXCEPT compare an instant with a local time as `=` does. */
+		if (one.kind > INSTANT_LOCAL ? all.kind == INSTANT_NEVER
+		                             : !data_is(node, "setop_type", "UNION"))
+			return of_kind(INSTANT_NEVER);
+	}
+	/* As a further key, its UTC form would separate equal values. */
+	const bool is_key = bind_instant_is_distinct(node) || data_get(node, "group_expressions.0");
+	return all.kind == INSTANT_PARTLY && is_key ? of_kind(INSTANT_NEVER) : all;
+}
+
+/* == UTC ===================================================================================================== */
+json_t *bind_instant_from_utc(const struct instants *in, json_t *utc)
+{
+	return plan_shift_zone(utc, "UTC", in->zone);
+}
+
+static json_t *copy_of(const json_t *e)
+{
+	return ast_alias(json_deep_copy(e), "");
+}
+
+static json_t *utc_of_column(struct instants *in, const char *relation, const char *name)
+{
+	struct relation *r = NULL;
+	struct column *c = derived_column(in, relation, name, &r);
+	if (!c)
+		return ast_new_column(
+			relation, plan_copy_name(plan_query_find(in->q, relation)->table, name));
+	if (!c->utc) {
+		c->utc = bind_instant_append_utc(in, r->node, (size_t)(c - r->columns.v));
+		(void)json_array_append_new(r->names, json_sprintf("c%zu", c->utc));
+	}
+	autofree char *column = xasprintf("c%zu", c->utc);
+	return ast_new_column(relation, column);
+}
+
+json_t *bind_instant_utc(struct instants *in, const json_t *e)
+{
+	const char *relation = NULL, *name = NULL;
+	const enum instant_kind kind = bind_instant_of(in, e).kind;
+	if (kind == INSTANT_NEVER || data_is(e, "literal.kind", "NULL_LITERAL"))
+		return ast_new_null();
+	if (kind == INSTANT_LOCAL)
+		return plan_shift_zone(ast_new_cast(copy_of(e), "TIMESTAMP"), in->zone, "UTC");
+	if (ast_column(e, &relation, &name))
+		return utc_of_column(in, relation, name);
+	if (is_from_utc(in, e))
+		return copy_of(ast_argument(e, 0));
+	if (unconverted(e))
+		return bind_instant_utc(in, unconverted(e));
+	json_t *utc = copy_of(e);
+	_cleanup_json_ json_t *operands =
+		member_operand(utc, 0) ? json_pack("[O]", member_operand(utc, 0)) : choices_of(utc);
+	DATA_EACH(operand, operands)
+		plan_become(operand, bind_instant_utc(in, operand));
+	return utc;
+}
+
+size_t bind_instant_append_utc(struct instants *in, json_t *node, size_t i)
+{
+	_cleanup_json_ json_t *parts = bind_instant_parts(node);
+	json_t *items = json_object_get(node, "select_list");
+	const size_t at = bind_instant_width(node);
+	if (bind_instant_of_column(in, node, i).kind == INSTANT_NEVER)
+		i = SIZE_MAX;
+	DATA_EACH(part, parts)
+		(void)bind_instant_append_utc(in, part, i);
+	autofree char *name = xasprintf("c%zu", at);
+	if (items)
+		json_array_append_new(
+			items,
+			ast_alias(i == SIZE_MAX ? ast_new_null()
+		                                : bind_instant_utc(in, json_array_get(items, i)),
+		                  name));
+	return at;
+}
+
+/* NOLINTEND(misc-no-recursion) */

@@ -1,0 +1,62 @@
+#include "engine/planner/bind/scan_columns.h"
+
+#include "engine/common/formats/field.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/planner/query/copies.h"
+#include "lib/data/json.h"
+
+size_t bind_visible_columns(const struct bind *b, const struct plan_table *t)
+{
+	size_t n = t->n_columns;
+	while (t != b->query->target && n && plan_is_copy(t, n - 1))
+		n--;
+	return n;
+}
+
+/* Returns the malloc'd name of the zone in which the scan returns the column, or NULL if the column needs no shift into `zone`. */
+static char *zone_of_scan(const struct plan_table *t, const char *column, const char *zone)
+{
+	enum { MINUTE = 60, HOUR = 3600 };
+	const json_t *field = zone ? field_by_name(field_kids(t->lake), column) : NULL,
+		     *own = json_object_get(t->lake, "zone");
+	if (!data_is(field, "stored", "TIMESTAMPTZ") || json_object_get(field, "copy_of"))
+		return NULL;
+	const int east = (int)json_integer_value(own);
+	autofree char *name = json_is_string(own) ? xstrdup(data_str(own).p)
+	                      : east              ? xasprintf("%c%02d:%02d", east < 0 ? '-' : '+',
+	                                                      abs(east) / HOUR, abs(east) % HOUR / MINUTE)
+	                                          : xstrdup("UTC");
+	return strcmp(name, zone) == 0 ? NULL : TAKE_PTR(name);
+}
+
+json_t *bind_column_in_zone(const struct plan_table *t, const char *scan, const char *column,
+                            const char *zone)
+{
+	autofree char *own = zone_of_scan(t, column, zone);
+	json_t *e = ast_new_column(scan, column);
+	return own ? plan_shift_zone(e, own, zone) : e;
+}
+
+void bind_scan_in_policy(const struct bind *b, const struct plan_table *t, struct bind_scope *scope,
+                         size_t first)
+{
+	for (size_t i = first; b->policy_zone && t->lake && i < scope->columns.n; i++) {
+		_cleanup_json_ json_t *plain = scope->columns.v[i].expr;
+		scope->columns.v[i].expr =
+			bind_column_in_zone(t, data_text(plain, "column_names.0"),
+		                            data_text(plain, "column_names.1"), b->policy_zone);
+	}
+}
+
+/* A value that the mask leaves alone stays the same instant, also when the clocks of the policy's zone go back. */
+json_t *bind_mask_from_zone(const struct plan_table *t, const char *scan, const char *column,
+                            const char *zone, json_t *mask)
+{
+	autofree char *own = zone_of_scan(t, column, zone);
+	if (!own)
+		return mask;
+	json_t *time = ast_new_cast(mask, "TIMESTAMP");
+	return ast_new_case(ast_new_compare("COMPARE_EQUAL", json_deep_copy(time),
+	                                    bind_column_in_zone(t, scan, column, zone)),
+	                    ast_new_column(scan, column), plan_shift_zone(time, zone, own));
+}
