@@ -54,10 +54,10 @@ def test_wider_integers_change_no_other_column(cursor, column):
     assert retries(cursor) == {"integer_overflow": 1}
 
 
-def test_an_integer_overflow_is_final(cursor):
+def test_an_integer_overflow_that_widening_does_not_help_is_final(cursor):
     with pytest.raises(pymysql.Error, match="Overflow in multiplication"):
         cursor.execute("SELECT big * 7 FROM t")
-    assert retries(cursor) == {}
+    assert retries(cursor) == {"integer_overflow": 1}
 
 
 def test_an_overflow_leaves_the_cached_plan_of_other_values_alone(cursor):

@@ -76,20 +76,6 @@ static bool may_blame_check(const struct sql_query *q, enum rpc_cause cause)
 	       !(sql_query_overflow(q) & BIND_GUARDS_CHECKS);
 }
 
-static int stop_at_widened(void *arg, json_t *node, struct err *err)
-{
-	const struct str name = str_of(ast_str(node, "function_name"));
-	(void)arg;
-	(void)err;
-	return -(str_eqs(name, "abs") || str_eqs(name, "round") || str_eqs(name, "%"));
-}
-
-/* Whether BIND_WIDENS_INTEGERS can help. floor() of an integer is bound as round(). A cached plan has no tree. */
-static bool may_widen_integers(const struct sql_attempt *a)
-{
-	return !a->bound || ast_walk(a->bound->node, stop_at_widened, NULL, NULL) < 0;
-}
-
 /* A BE may lack the CNs' speed, memory or access to object storage. */
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
@@ -119,8 +105,6 @@ static enum rpc_cause cause_of(const struct sql_query *q, int rc)
 		return RPC_CAUSE_REJECTED_PLAN;
 	if (q->attempt.run_failed && may_blame_plan(q, cause))
 		return RPC_CAUSE_REJECTED_PLAN;
-	if (cause == RPC_CAUSE_INTEGER_OVERFLOW && !may_widen_integers(&q->attempt))
-		cause = RPC_CAUSE_RAISED;
 	/* A failed conversion does not name its column. */
 	if (q->attempt.run_failed && q->attempt.dag->has_narrow_column &&
 	    !sql_retry_allows(&q->retry, cause))
