@@ -142,9 +142,14 @@ def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, de
         lake.sql(f"INSERT OVERWRITE {catalog}.d.backup{commits} VALUES ({k})")
         if removed:
             lake.s3.delete_object(Bucket="lake", Key=copied)
+    expire = f"ALTER TABLE {catalog}.d.backup{commits} EXECUTE expire_snapshots({ALL})"
+    if catalog == "rest":  # The original's registration is found first.
+        lake.refused(expire, "also registered")
+        lake.sql(f"DROP TABLE {t.name}")
     with lake.connect() as link:
-        link.query(f"ALTER TABLE {catalog}.d.backup{commits} EXECUTE expire_snapshots({ALL})")
-        assert t.stored() >= needed and "copied" in str(link.show_warnings())
+        link.query(expire)
+        assert "copied" in str(link.show_warnings())
+    assert all(lake.s3.head_object(Bucket="lake", Key=file) for file in needed)
 
 
 @pytest.mark.parametrize("catalog", ["rest", "glue", "hive"])
