@@ -362,7 +362,8 @@ def test_policies_follow_the_identity_of_an_iceberg_table(pay):
     kept = {key: table[key] for key in ("TableType", "Parameters", "StorageDescriptor")}
     e.glue.create_table(DatabaseName=pay.db, TableInput=kept | {"Name": "moved"})
     e.glue.delete_table(DatabaseName=pay.db, Name="staff")
-    pay("CREATE MATERIALIZED VIEW copy REFRESH DEFERRED MANUAL AS SELECT * FROM lake.~.moved", "REFRESH MATERIALIZED VIEW copy WITH SYNC MODE")
+    pay("CREATE MATERIALIZED VIEW copy REFRESH DEFERRED MANUAL AS SELECT * FROM lake.~.moved",
+        "REFRESH MATERIALIZED VIEW copy WITH SYNC MODE")
     assert pay.seen("lake.~.moved") == pay.seen("copy") == PERMITTED and pay.seen("copy", "root") == ALL
     for statement in f"INSERT OVERWRITE lake.~.moved {RAW}", f"INSERT INTO lake.~.moved {RAW}", "SELECT * FROM lake.~.`moved$files`":
         pay.fails(statement, "1142")
