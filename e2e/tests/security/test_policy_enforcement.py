@@ -319,10 +319,17 @@ def test_a_column_cannot_hide_a_parameter(engine, body):
             s.sql(statement)
 
 
-@pytest.mark.parametrize("test", [f"entity IN ({MINE})", f"EXISTS ({MINE} AND t.entity LIKE entity GROUP BY entity)"])
-def test_a_row_that_a_view_hides_raises_no_error(engine, test):
+@pytest.mark.parametrize("rest", [f"WHERE entity IN ({MINE})", f"WHERE EXISTS ({MINE} AND t.entity LIKE entity GROUP BY entity)",
+                                  "JOIN rights r ON lower(t.entity) = lower(r.entity) WHERE login = current_user()",
+                                  "JOIN rights r ON t.entity LIKE r.entity WHERE login = current_user()"], ids=range(4))
+def test_a_row_that_a_view_hides_raises_no_error(engine, rest):
     s = books(engine, "TRUE")
     s.sql("ALTER TABLE t DROP ALL ROW ACCESS POLICIES")
-    s.sql(f"CREATE VIEW mine AS SELECT id, amount FROM t WHERE {test}")
-    for condition in "assert_true(amount < 10)", "array_length(array_repeat(1, (amount - 1) * 100000000)) = 0", "exp(amount * 9) > 0":
-        assert s.sql(f"SELECT id FROM mine WHERE {condition}", user="ada", init_command="BEGIN") == ((1,),)
+    s.sql(f"CREATE VIEW mine AS SELECT id, amount FROM t {rest}")
+    for query in ("SELECT id FROM mine WHERE assert_true(amount < 20)", "SELECT sum(if(assert_true(amount < 20), id, 0)) FROM mine",
+                  "SELECT id FROM mine WHERE amount + 9223372036854775800 > 0 AND CAST(amount AS DECIMAL(1, 0)) > 0",
+                  "SELECT id FROM mine WHERE regexp('a', if(amount < 20, 'a', '('))"):
+        for setting in "roost_scan_aggregation_rows = 1", "sql_mode = 'ALLOW_THROW_EXCEPTION,ERROR_IF_OVERFLOW'":
+            assert s.sql(query, user="ada", init_command=f"SET {setting}") == ((1,),), query
+    with pytest.raises(pymysql.MySQLError, match=r"amount 1\W*$"):
+        s.sql("SELECT id FROM mine WHERE assert_true(amount > 500, concat('amount ', amount))", user="ada")

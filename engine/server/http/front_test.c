@@ -291,7 +291,8 @@ static int64_t add_table(struct fixture *f)
 
 #define BEGIN                                                                       \
 	"{\"v\":1,\"db\":\"d\",\"table\":\"t\",\"label\":\"l1\",\"user\":\"root\"," \
-	"\"password\":\"%s\",\"worker\":\"127.0.0.1:8060\",\"timeout_ms\":60000}"
+	"\"password\":\"%s\",\"peer\":\"127.0.0.1\","                               \
+	"\"worker\":\"127.0.0.1:8060\",\"timeout_ms\":60000}"
 
 static void a_worker_loads(void **state)
 {
@@ -336,10 +337,12 @@ static void bad_calls_of_workers_are_refused(void **state)
 		{ "/rpc/v1/load/begin", BEARER, "[]", 400, "internal" },
 		{ "/rpc/v1/load/begin", BEARER, "{\"v\":7}", 400, "internal" },
 		{ "/rpc/v1/load/begin", BEARER,
-		  "{\"v\":1,\"user\":\"root\",\"db\":\"d\",\"table\":\"x\"}", 404, "sql" },
-		{ "/rpc/v1/load/begin", BEARER,
-		  "{\"v\":1,\"user\":\"root\",\"db\":\"d\",\"table\":\"t\",\"label\":\"a b\"}", 400,
+		  "{\"v\":1,\"user\":\"root\",\"peer\":\"::1\",\"db\":\"d\",\"table\":\"x\"}", 404,
 		  "sql" },
+		{ "/rpc/v1/load/begin", BEARER,
+		  "{\"v\":1,\"user\":\"root\",\"peer\":\"::1\",\"db\":\"d\",\"table\":\"t\","
+		  "\"label\":\"a b\"}",
+		  400, "sql" },
 		{ "/rpc/v1/load/commit", BEARER, "{\"v\":1}", 400, "internal" },
 		{ "/rpc/v1/load/commit", BEARER,
 		  "{\"v\":1,\"txn\":77,\"rows\":0,\"bytes\":0,\"rowsets\":[]}", 409, "sql" },
