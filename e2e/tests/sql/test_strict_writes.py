@@ -188,11 +188,11 @@ def test_hidden_values_stay_hidden(engine, sql):
     assert "for column amount" in message
     assert "234" not in message
 
-    sql("CREATE TABLE t AS SELECT * FROM staging")
-    sql("GRANT SELECT ON TABLE t TO clerk")
+    sql("CREATE TABLE guarded AS SELECT * FROM staging")
+    sql("GRANT SELECT ON TABLE guarded TO clerk")
     sql("CREATE ROW ACCESS POLICY numbers AS (v STRING) RETURNS BOOLEAN -> CAST(v AS DOUBLE) > 0")
-    sql("ALTER TABLE t ADD ROW ACCESS POLICY numbers ON (v)")
-    clerk(f"INSERT INTO ledger SELECT {AMOUNT} FROM t WHERE {AMOUNT} > 0")
+    sql("ALTER TABLE guarded ADD ROW ACCESS POLICY numbers ON (v)")
+    clerk(f"INSERT INTO ledger SELECT {AMOUNT} FROM guarded WHERE {AMOUNT} > 0")
     assert sql("SELECT * FROM ledger") == [(Decimal("12.50"),)]
 
 
