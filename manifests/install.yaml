@@ -225,6 +225,13 @@ rules:
 - apiGroups: [roost.io]
   resources: [roostdatabases/status, roostroles/status, roostusers/status]
   verbs: [patch]
+# For the scaler's Roles. Kubernetes lets the operator grant only the rights that it has.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [roles, rolebindings]
+  verbs: [create, patch]
+- apiGroups: [apps]
+  resources: [deployments/scale]
+  verbs: [get, patch]
 # The zones of the backends.
 - apiGroups: [""]
   resources: [nodes]
@@ -245,15 +252,6 @@ rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters, starrockswarehouses]
   verbs: [get, list, watch]
-- apiGroups: [""]
-  resources: [secrets]
-  verbs: [get]
-- apiGroups: [""]
-  resources: [configmaps]
-  verbs: [get, create, patch]
-- apiGroups: [apps]
-  resources: [deployments/scale]
-  verbs: [get, patch]
 ---
 # Source: roost/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -478,6 +476,7 @@ spec:
         - --sql-objects
         - --scaler-url=http://roost-scaler.roost-system.svc:9091
         - --scaler-token-file=/etc/roost/scaler/token
+        - --scaler-account=roost-system/roost-scaler
         env:
         - name: POD_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}

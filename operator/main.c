@@ -218,6 +218,7 @@ static int start_writing(struct program *p, struct err *err)
 		.scaler_url = p->flags.scaler_url,
 		.scaler_token_file = p->flags.scaler_token,
 		.scaler_ca_file = p->flags.scaler_ca,
+		.scaler_account = p->flags.scaler_account,
 		.store = p->store,
 		.conf = p->conf,
 		.resources = p->resources,
@@ -411,6 +412,9 @@ int main(int argc, char **argv)
 	}
 	autofree char *ns = own_namespace(&p);
 	autofree char *scaler = xasprintf("http://roost-scaler.%s.svc:9091", ns);
+	autofree char *account = xasprintf("%s/roost-scaler", ns);
+	if (!p.flags.scaler_url && !p.flags.scaler_account)
+		p.flags.scaler_account = account;
 	if (!p.flags.scaler_url)
 		p.flags.scaler_url = scaler;
 	if (p.flags.leader_elect)

@@ -44,7 +44,7 @@ cluster:
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
   # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
   objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}
-  # TLS on every port. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
+  # Nodes always use TLS; enabled also requires it of clients. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
   # byOperator: the operator issues it instead.
   tls: {enabled: false, secretName: "", issuerRef: {}, byOperator: false, dnsNames: []}
   # Lists of {name, secret}; the keys of a Secret are the properties. See docs/directory.md

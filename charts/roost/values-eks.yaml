@@ -77,7 +77,6 @@ cluster:
   spec:
     # Restricts restarts, and Karpenter's replacement of FE and BE nodes:
     # maintenanceWindow: {days: [Sun], start: "02:00", durationMinutes: 240}
-    sqlUser: {enabled: true}
     workerRegistration: Token                      # workers do not get root's password
     starRocksFeSpec:
       nodeSelector: {roost.io/role: fe}

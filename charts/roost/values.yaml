@@ -41,11 +41,6 @@ operator:
 scaler:
   enabled: true
   replicas: 1
-  # The only Secrets that the scaler may read: <cluster>-roost-token of each cluster of Roost's engine; of each cluster with
-  # StarRocks images <cluster>-roost-sql (sqlUser) or the Secret with root's password, and the one with the CA (tls: caSecretName,
-  # else secretName). Empty: any, by name, in the namespaces that are served.
-  secretNames: []
-  scaleDeployments: true           # starts CNs while the operator is down; the right covers all Deployments in the served namespaces
   tls: {enabled: false, secretName: "", issuerRef: {}}   # as cluster.tls, for the name roost-scaler.<namespace>.svc
   resources:
     requests: {cpu: 50m, memory: 16Mi}
@@ -87,7 +82,7 @@ cluster:
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
   # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
   objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}
-  # TLS on every port. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
+  # Nodes always use TLS; enabled also requires it of clients. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
   # byOperator: the operator issues it instead.
   tls: {enabled: false, secretName: "", issuerRef: {}, byOperator: false, dnsNames: []}
   # Lists of {name, secret}; the keys of a Secret are the properties. See docs/directory.md

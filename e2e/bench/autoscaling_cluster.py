@@ -140,8 +140,8 @@ class Arm:
         """The response time, on this thread's connection."""
         began = time.monotonic()
         if not hasattr(self.session, "cursor"):
-            self.session.cursor = Client(host=self.quick.fe, port=9030, user="root", database="ledger", autocommit=True,
-                                         connect_timeout=30, read_timeout=600).cursor()
+            self.session.cursor = Client(host=self.quick.fe, port=9030, user="root", password=self.quick.password, database="ledger",
+                                         autocommit=True, connect_timeout=30, read_timeout=600).cursor()
         assert self.session.cursor.execute(statement(report, next(self.numbers) if number is None else number)), report
         return time.monotonic() - began
 

@@ -83,7 +83,8 @@ class Analysts(Arm):
     def report(self, parts: int) -> tuple[str, float]:
         """The statement and its response time, on this thread's connection."""
         if not hasattr(self.session, "cursor"):
-            self.session.cursor = Client(host=self.quick.fe, port=9030, user="root", autocommit=True, connect_timeout=30,
+            self.session.cursor = Client(host=self.quick.fe, port=9030, user="root", password=self.quick.password,
+                                         autocommit=True, connect_timeout=30,
                                          read_timeout=600).cursor()
             self.session.cursor.execute(EVERY_CN)
         sql, began = statement(parts, next(self.numbers)), time.monotonic()

@@ -51,6 +51,7 @@ Address = tuple[str, int]
 class Frontend(NamedTuple):
     sql: Address
     http: Address
+    password: str  # root's password
 
 
 class Kube:
@@ -89,6 +90,9 @@ class Kube:
         names = {pod["status"].get("podIP"): pod["metadata"]["name"] for pod in self.get("pods")["items"]}
         return names.get(host, host.split(".")[0])
 
+    def root_password(self) -> str:
+        return base64.b64decode(self.get("secret", f"{self.cluster}-root-password")["data"]["password"]).decode()
+
     def s3(self) -> dict[str, str]:
         keys = self.get("secret", f"{self.cluster}-s3")["data"]
         return {"endpoint": f"http://s3.{self.namespace}.svc:9000", "region": "us-east-1",
@@ -98,11 +102,11 @@ class Kube:
 class Session:
     """One MySQL connection; statements go in, rows come out."""
 
-    def __init__(self, host, port, database=None):
+    def __init__(self, fe, database=None):
         import pymysql
 
-        self.con = pymysql.connect(host=host, port=port, user="root", database=database, connect_timeout=10,
-                                   read_timeout=STEP_SECONDS, autocommit=True)
+        self.con = pymysql.connect(host=fe.sql[0], port=fe.sql[1], user="root", password=fe.password, database=database,
+                                   connect_timeout=10, read_timeout=STEP_SECONDS, autocommit=True)
 
     def rows(self, sql):
         with self.con.cursor() as cur:
@@ -133,7 +137,7 @@ def wait_for(what, probe, seconds=STEP_SECONDS):
 
 def stream_load(fe, kube, table, path):
     """PUT to the FE, which answers 307 with the worker's address; the worker takes the rows."""
-    auth = "Basic " + base64.b64encode(b"root:").decode()
+    auth = "Basic " + base64.b64encode(f"root:{fe.password}".encode()).decode()
     # A label of the content: running again loads nothing twice.
     headers = {"Authorization": auth, "column_separator": "|", "label": f"quickstart_{table}_{path.stat().st_size}",
                "Expect": "100-continue"}
@@ -263,7 +267,7 @@ class Load:
 
     def one(self):
         try:
-            session = Session(*self.fe.sql, database="ssb")
+            session = Session(self.fe, database="ssb")
             while not self.stop.is_set():
                 with self.lock:
                     began = self.began[threading.get_ident()] = time.monotonic()
@@ -340,8 +344,8 @@ def run(args):
     kube = Kube(args.kubectl, args.namespace, args.cluster, args.port_forward)
     say("waiting for the cluster's status to say running")
     wait_for("phase running", lambda: is_running(kube.get("starrockscluster", args.cluster)))
-    fe = Frontend(*(kube.address("service", f"{args.cluster}-fe-service", port) for port in (9030, 8030)))
-    session = wait_for("a MySQL session with the FE", lambda: Session(*fe.sql))
+    fe = Frontend(*(kube.address("service", f"{args.cluster}-fe-service", port) for port in (9030, 8030)), kube.root_password())
+    session = wait_for("a MySQL session with the FE", lambda: Session(fe))
     wait_for("an alive backend", lambda: any(str(n["Alive"]).lower() == "true" for n in session.dicts("SHOW BACKENDS")))
     wait_for("an alive compute node", lambda: alive_cns(session) >= 1)
     say("the cluster runs: " + ", ".join(f"{p['metadata']['name']}" for c in ("fe", "be", "cn") for p in kube.pods(c)))
@@ -358,6 +362,8 @@ def run(args):
     say("done. How to connect:")
     if args.port_forward:
         print(f"  kubectl -n {args.namespace} port-forward service/{args.cluster}-fe-service 9030 8030 &")
+    print(f"  export MYSQL_PWD=$(e2e/cluster/kubectl -n {args.namespace} get secret {args.cluster}-root-password "
+          "-o jsonpath='{.data.password}' | base64 -d)")
     print(f"  mysql -h {fe.sql[0]} -P 9030 -u root ssb\n  http://{fe.http[0]}:8030/")
     print(f"  e2e/cluster/kubectl -n {args.namespace} get starrocksclusters,pods")
 

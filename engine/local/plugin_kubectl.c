@@ -124,6 +124,8 @@ int local_plugin_password(const struct local_plugin *p, struct err *err)
 	_cleanup_json_ json_t *secret = NULL;
 	_cleanup_buf_ struct buf password = BUF_INIT(LOCAL_OUTPUT_MAX);
 	const json_t *ref = data_get(p->cluster, "spec.rootPasswordSecret");
+	if (!ref)
+		ref = data_get(p->cluster, "status.rootPasswordSecret");
 	DATA_EACH(variable, data_get(p->cluster, "spec.starRocksFeSpec.feEnvVars"))
 		if (!ref && data_is(variable, "name", "MYSQL_PWD") &&
 		    !(ref = data_get(variable, "valueFrom.secretKeyRef")))

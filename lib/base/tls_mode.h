@@ -2,6 +2,7 @@
 #ifndef ROOST_BASE_TLS_MODE_H
 #define ROOST_BASE_TLS_MODE_H
 
+#include <stdbool.h>
 #include <string.h>
 
 enum tls_mode {
@@ -30,7 +31,8 @@ enum { TLS_DIR_MAX = 1024, TLS_FILE_MAX = TLS_DIR_MAX + 16, TLS_NAME_MAX = 256 }
 
 struct tls_node {
 	enum tls_mode mode;
-	const char *dir; /* borrowed from the configuration; NULL when TLS is off */
+	bool internal_required; /* the ports that only nodes use reject clear text */
+	const char *dir;        /* borrowed from the configuration; NULL when TLS is off */
 	char cert[TLS_FILE_MAX], key[TLS_FILE_MAX], ca[TLS_FILE_MAX], name[TLS_NAME_MAX];
 };
 

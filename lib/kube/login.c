@@ -8,6 +8,8 @@
 struct kube_password kube_login_root(const json_t *cr)
 {
 	const json_t *at = data_get(cr, "spec.rootPasswordSecret");
+	if (!at)
+		at = data_get(cr, "status.rootPasswordSecret");
 	const char *secret = data_get_str(at, "name"), *key = data_get_str(at, "key");
 	return (struct kube_password){ .secret = secret,
 		                       .key = !secret ? NULL
@@ -39,7 +41,9 @@ const char *kube_login_user(const json_t *cr)
 {
 	const json_t *user = data_get(cr, "spec.sqlUser");
 	const char *name = data_get_str(user, "name");
-	if (!data_get_bool(user, "enabled", false))
+	bool by_default = !user && kube_login_root(cr).secret &&
+	                  data_is(cr, "metadata.annotations.roost\\.io/engine", "true");
+	if (!data_get_bool(user, "enabled", by_default))
 		return NULL;
 	return name ? name : "roost_operator";
 }
@@ -56,6 +60,8 @@ const char *kube_login_ca_field(const json_t *tls)
 
 enum tls_mode kube_login_tls_mode(const json_t *cr)
 {
+	if (data_is(cr, "status.tls.mode", KUBE_TLS_INTERNAL))
+		return TLS_PREFERRED;
 	return tls_mode_named(data_get_str(cr, "status.tls.mode"));
 }
 
@@ -66,11 +72,10 @@ const json_t *kube_login_tls(const json_t *cr)
 	return data_get_bool(cr, "spec.tls.allPorts", false) ? NULL : data_get(cr, "spec.tls");
 }
 
-json_t *kube_login_certificate(const json_t *cr, const char *service)
+json_t *kube_login_certificate(const json_t *tls, const char *service)
 {
-	const json_t *tls = data_get(cr, "spec.tls");
 	const char *name = data_get_str(tls, "serverName");
-	if (!data_get_bool(tls, "allPorts", false))
+	if (!tls)
 		return NULL;
 	return json_pack("{s:s, s:s*, s:s}", "secretName", data_text(tls, "secretName"),
 	                 "caSecretName", data_get_str(tls, "caSecretName"), "serverName",

@@ -16,7 +16,8 @@ void http_node_server(struct http_server_config *config, bool for_users)
 		return;
 	config->tls_cert = http_node_settings.cert;
 	config->tls_key = http_node_settings.key;
-	config->plain_too = for_users || http_node_settings.mode != TLS_REQUIRED;
+	config->plain_too = for_users || (http_node_settings.mode != TLS_REQUIRED &&
+	                                  !http_node_settings.internal_required);
 	config->plain_paths = http_node_settings.mode == TLS_REQUIRED ? unauthenticated : NULL;
 }
 

@@ -25,6 +25,8 @@ static void usage(FILE *to)
 	      "  --scaler-url URL                (http://roost-scaler.<own namespace>.svc:9091; "
 	      "empty: none)\n"
 	      "  --scaler-token-file FILE        bearer token for the scaler\n"
+	      "  --scaler-account NS/NAME        the ServiceAccount that gets a Role for each "
+	      "cluster\n"
 	      "  --backups                       reconcile the backup resources of roost.io\n"
 	      "  --sql-objects                   reconcile RoostDatabase, RoostRole and RoostUser\n"
 	      "  --scaler-ca-file FILE           CA of an https scaler URL\n"
@@ -87,6 +89,16 @@ static int take_seconds(const char *text, const char *flag, int64_t *ret)
 	return -EINVAL;
 }
 
+static int take_account(const char *text, const char *flag, const char **ret)
+{
+	const char *slash = strchr(text, '/');
+	*ret = text;
+	if (slash && slash > text && slash[1])
+		return 0;
+	fprintf(stderr, "--%s is \"%s\"; it must be NAMESPACE/NAME\n", flag, text);
+	return -EINVAL;
+}
+
 static char *dns_suffix_of(const char *text)
 {
 	text = *text ? text : "cluster.local";
@@ -133,6 +145,8 @@ static int take_flag(struct flags *f, int which, const char *name)
 	case 'c':
 		f->scaler_ca = optarg;
 		return 0;
+	case 'a':
+		return take_account(optarg, name, &f->scaler_account);
 	case 'f':
 		if (mysqlc_set_ssl_mode(optarg))
 			return 0;
@@ -166,6 +180,7 @@ int act_parse_flags(int argc, char **argv, struct flags *f)
 		{ "scaler-url", required_argument, NULL, 'u' },
 		{ "scaler-token-file", required_argument, NULL, 't' },
 		{ "scaler-ca-file", required_argument, NULL, 'c' },
+		{ "scaler-account", required_argument, NULL, 'a' },
 		{ "fe-ssl-mode", required_argument, NULL, 'f' },
 		{ "backups", optional_argument, NULL, 'b' },
 		{ "sql-objects", optional_argument, NULL, 'o' },

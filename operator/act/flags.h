@@ -11,7 +11,7 @@ typedef VEC(const char *) names_t;
 
 struct flags {
 	const char *watch_nodes, *kubeconfig, *metrics, *probes, *scaler_url, *scaler_token,
-		*scaler_ca;
+		*scaler_ca, *scaler_account;
 	char *dns_suffix;
 	int64_t watch_idle_s;
 	names_t namespaces, denied;

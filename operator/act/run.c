@@ -112,11 +112,17 @@ static json_t *root_secret_of(const struct model_cluster *m)
 /* By name: the certificate is for one, not for the Service's address. */
 static json_t *tls_of(const struct model_cluster *m, const char *dns)
 {
-	const json_t *tls = kube_login_tls(m->cr);
+	enum tls_mode mode = kube_login_tls_mode(m->cr);
+	/* An FE shows its clients the certificate of its keystore, and not that of the nodes. */
+	bool fe_only = m->part[MODEL_FE].ports.keystore && mode != TLS_REQUIRED &&
+	               !data_get_bool(m->cr, "spec.tls.allPorts", false);
+	const json_t *tls = fe_only                          ? data_get(m->cr, "spec.tls")
+	                    : m->tls && mode < TLS_PREFERRED ? NULL
+	                                                     : kube_login_tls(m->cr);
 	const char *ca = data_get_str(tls, kube_login_ca_field(tls));
 	const char *name = data_get_str(tls, "serverName");
 	return ca ? json_pack("{s:s, s:s, s:b}", "ca", ca, "name", name ? name : dns, "http",
-	                      kube_login_tls_mode(m->cr) >= TLS_PREFERRED)
+	                      !fe_only && mode >= TLS_PREFERRED)
 	          : NULL;
 }
 
@@ -138,7 +144,7 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 		m->part[MODEL_FE].ports.query, "http_port", m->part[MODEL_FE].ports.http, "engine",
 		m->engine, "cn_selector", selector, "env", env ? json_deep_copy(env) : NULL,
 		"root_secret", root_secret_of(m), "sql_user", step_sql_user_target(m), "tls",
-		tls_of(m, dns), "certificate", kube_login_certificate(m->cr, dns), "restore",
+		tls_of(m, dns), "certificate", kube_login_certificate(m->tls, dns), "restore",
 		may_await ? json_true() : NULL);
 }
 
@@ -198,8 +204,14 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 			model_set_conf(m, (enum model_role)i, str_of(text));
 	}
 	rc = act_add_mounts(w, key, rec, m, world, err);
+	if (rc == 0)
+		rc = act_add_root_secret(w, rec, m, world, err);
 	if (rc != 0)
 		return rc;
+	step_cluster_defaults(world, m);
+	act_keep_certificate(w, key, rec, m, world);
+	act_keep_scaler_role(w, key, rec, m);
+	act_add_warehouse_pods(w, m, world);
 	if (m->engine)
 		check_token(w, rec, m);
 	json_object_set_new(world, "token", json_boolean(rec->token));
@@ -387,7 +399,6 @@ static void one(struct worker *w, const char *key)
 	}
 	struct record *rec = record_of(r, key);
 	rec->seen = (struct observe_digest){ 0 };
-	act_keep_certificate(w, key, rec, world);
 	if (complete_world(w, key, rec, world, &target, &err) != 0 ||
 	    step_plan(world, &r->config.options, &plan, &err) < 0) {
 		log_warn("cluster=%s %s", key, err.msg);

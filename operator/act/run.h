@@ -20,6 +20,7 @@ struct act_config {
 	const char *dns_suffix; /* "svc.cluster.local" or "cluster.local" */
 	unsigned workers;
 	const char *scaler_url, *scaler_token_file, *scaler_ca_file; /* may be NULL; borrowed */
+	const char *scaler_account; /* "namespace/name" of the scaler's ServiceAccount, or NULL */
 	struct observe_store *store;
 	struct observe_conf *conf;
 	struct observe_resources *resources;

@@ -39,6 +39,10 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	/* Of the last check of an issued certificate (tls_secret.c): */
 	int64_t certificate_generation, certificate_due_ms;
 	char *certificate_error;
+	int64_t root_secret_generation; /* the generation at which the generated Secret was found (root_secret.c) */
+	uint64_t
+		scaler_role; /* the digest of the scaler's Role as it was last applied (scaler_role.c) */
+	int64_t scaler_role_due_ms;
 	uint64_t availability; /* digest of what the cluster's roost.io resources wait for */
 };
 
@@ -67,8 +71,22 @@ int act_guard_cluster(struct kube_client *kube, const json_t *cr, struct err *er
 int act_apply_set(struct kube_client *kube, const struct kube_ref *ref, const json_t *write,
                   const json_t *cr, json_t **ret, struct err *err);
 
-/* Issues or renews the certificate of spec.tls.issue; a failure becomes world.unissued (tls_secret.c). */
-void act_keep_certificate(struct worker *w, const char *key, struct record *rec, json_t *world);
+/* Issues or renews the certificate if m->tls has `issue`; a failure becomes world.unissued (tls_secret.c). */
+void act_keep_certificate(struct worker *w, const char *key, struct record *rec,
+                          const struct model_cluster *m, json_t *world);
+/* Sets world.warehouse_pods (run_warehouse.c). */
+void act_add_warehouse_pods(struct worker *w, const struct model_cluster *m, json_t *world);
+/* Gives the scaler its rights on the objects of a cluster or a warehouse (scaler_role.c). */
+void act_keep_scaler_role(struct worker *w, const char *key, struct record *rec,
+                          const struct model_cluster *m);
+
+/* Sets world.root_secret_missing and world.retained (root_secret.c). */
+int act_add_root_secret(struct worker *w, struct record *rec, const struct model_cluster *m,
+                        json_t *world, struct err *err);
+int act_create_root_secret(struct worker *w, const struct kube_ref *ref, const json_t *write,
+                           struct err *err);
+enum { ACT_PASSWORD_SIZE = 52 };
+void act_new_password(char out[ACT_PASSWORD_SIZE]);
 
 /* Applies the RoostRestore of spec.restore while the FE awaits it, and sets world.restore (restore_spec.c). */
 void act_keep_restore(struct worker *w, const char *key, json_t *world);

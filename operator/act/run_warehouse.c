@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/kube/login.h"
 #include "operator/act/run_priv.h"
 
 static int conf_text(struct worker *w, const char *key, const struct model_part *p, const char *ns,
@@ -62,6 +63,8 @@ int act_warehouse_world(struct worker *w, const char *key, struct record *rec, j
 		rc = conf_text(w, key, &own->part[MODEL_CN], own->ns, "cn", conf, err);
 	if (rc != 0)
 		return rc;
+	if (own)
+		act_keep_scaler_role(w, key, rec, own);
 	json_t *keda = own ? act_keda_world(w, rec, own) : NULL;
 	if (keda)
 		json_object_set_new(world, "keda", keda);
@@ -72,4 +75,36 @@ int act_warehouse_world(struct worker *w, const char *key, struct record *rec, j
 	if (ready && !m->deleting)
 		*ret_target = target_of(w, m, cluster, cr);
 	return 0;
+}
+
+struct members {
+	const struct model_cluster *cluster;
+	json_t *keys;
+};
+
+static void note_member(void *arg, const json_t *cr)
+{
+	struct members *all = arg;
+	const char *ns = NULL;
+	const char *name = model_is_warehouse(cr) ? model_warehouse_cluster(cr, &ns) : NULL;
+	if (name && strcmp(name, all->cluster->name) == 0 && strcmp(ns, all->cluster->ns) == 0)
+		json_array_append_new(all->keys, json_sprintf("%s/%s-warehouse",
+		                                              data_text(cr, "metadata.namespace"),
+		                                              data_text(cr, "metadata.name")));
+}
+
+void act_add_warehouse_pods(struct worker *w, const struct model_cluster *m, json_t *world)
+{
+	if (!data_is(m->cr, "status.tls.mode", tls_mode_name(TLS_ALLOWED)) &&
+	    !data_is(m->cr, "status.tls.mode", tls_mode_name(TLS_PREFERRED)))
+		return;
+	_cleanup_json_ json_t *keys = json_array();
+	json_t *pods = json_array();
+	observe_store_each(w->r->config.store, note_member, &(struct members){ m, keys });
+	DATA_EACH(key, keys) {
+		_cleanup_json_ json_t *warehouse =
+			observe_store_world(w->r->config.store, json_string_value(key));
+		json_array_extend(pods, json_object_get(warehouse, "pods"));
+	}
+	json_object_set_new(world, "warehouse_pods", pods);
 }

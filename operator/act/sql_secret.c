@@ -2,12 +2,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/base/fd.h"
 #include "lib/data/json.h"
 #include "operator/observe/metrics.h"
 #include "operator/act/run_priv.h"
-
-enum { PASSWORD_BYTES = 24 };
 
 /* Made once; whoever deletes it gets a new password, which root gives to the user. */
 int act_create_sql_secret(struct worker *w, const struct kube_ref *ref, const json_t *world,
@@ -15,8 +12,8 @@ int act_create_sql_secret(struct worker *w, const struct kube_ref *ref, const js
 {
 	const json_t *cr = json_object_get(world, "cr");
 	const char *cluster = data_get_str(cr, "metadata.name");
-	char password[2 * PASSWORD_BYTES + 1];
-	fd_random_hex(password, PASSWORD_BYTES);
+	char password[ACT_PASSWORD_SIZE];
+	act_new_password(password);
 	_cleanup_json_ json_t *secret = json_pack(
 		"{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s}, s:[{s:s, s:s, s:s, s:s, s:b}]}, s:s, "
 		"s:{s:s, s:s}}",

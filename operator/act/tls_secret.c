@@ -1,4 +1,4 @@
-/* spec.tls.issue: keeps the cluster's certificate and its CA in Secrets. The CA has no owner, so that clients still trust a
+/* Keeps the certificate that the operator issues, and its CA, in Secrets. The CA has no owner, so that clients still trust a
  * recreated cluster. */
 #include <errno.h>
 
@@ -62,7 +62,7 @@ static int store(struct kube_client *kube, const json_t *cr, const struct stored
 	return 0;
 }
 
-static json_t *names_of(const json_t *cr, const char *suffix)
+static json_t *names_of(const json_t *cr, const json_t *tls, const char *suffix)
 {
 	static const char *const roles[] = { "fe", "be", "fe-observer" };
 	const char *name = data_text(cr, "metadata.name"),
@@ -77,8 +77,8 @@ static json_t *names_of(const json_t *cr, const char *suffix)
 		json_array_append_new(
 			names, json_sprintf("*.%s-%s-search.%s.%s", name, roles[i], ns, suffix));
 	}
-	json_array_append(names, data_get(cr, "spec.tls.serverName"));
-	json_array_extend(names, data_get(cr, "spec.tls.issue.dnsNames"));
+	json_array_append(names, data_get(tls, "serverName"));
+	json_array_extend(names, data_get(tls, "issue.dnsNames"));
 	return names;
 }
 
@@ -95,14 +95,14 @@ static int renew_ca(struct kube_client *kube, const json_t *cr, struct stored *c
 	return store(kube, cr, ca, ca->pem.crt, err);
 }
 
-static int renew(struct worker *w, const json_t *cr, struct err *err)
+static int renew(struct worker *w, const json_t *cr, const json_t *tls, struct err *err)
 {
-	const char *name = data_text(cr, "spec.tls.secretName");
+	const char *name = data_text(tls, "secretName");
 	autofree char *ca_name = xasprintf("%s-ca", name);
 	_cleanup_(stored_free) struct stored leaf = { 0 }, ca = { 0 };
-	_cleanup_json_ json_t *names = names_of(cr, w->r->config.dns_suffix);
+	_cleanup_json_ json_t *names = names_of(cr, tls, w->r->config.dns_suffix);
 	int64_t now_s = clock_real_ms() / 1000,
-		lifetime_s = DAY_S * data_get_int(cr, "spec.tls.issue.durationDays", DURATION_DAYS);
+		lifetime_s = DAY_S * data_get_int(tls, "issue.durationDays", DURATION_DAYS);
 	int rc = load(w->kube, cr, name, &leaf, err);
 	if (rc < 0 || !act_certificate_is_due(leaf.pem.crt, names, now_s))
 		return rc;
@@ -114,18 +114,20 @@ static int renew(struct worker *w, const json_t *cr, struct err *err)
 	return store(w->kube, cr, &leaf, ca.pem.crt, err);
 }
 
-void act_keep_certificate(struct worker *w, const char *key, struct record *rec, json_t *world)
+void act_keep_certificate(struct worker *w, const char *key, struct record *rec,
+                          const struct model_cluster *m, json_t *world)
 {
 	const json_t *cr = json_object_get(world, "cr");
 	int64_t generation = data_get_int(cr, "metadata.generation", 0);
-	if (!data_get(cr, "spec.tls.issue") || data_get(cr, "metadata.deletionTimestamp"))
+	if (!data_get(m->tls, "issue") || model_says(cr, MODEL_RELEASED) ||
+	    data_get(cr, "metadata.deletionTimestamp"))
 		return;
 	if ((generation != rec->certificate_generation ||
 	     clock_mono_ms() >= rec->certificate_due_ms) &&
 	    w->r->config.may_write(w->r->config.arg)) {
 		struct err err = ERR_INIT;
 		free(rec->certificate_error);
-		rec->certificate_error = renew(w, cr, &err) < 0 ? xstrdup(err.msg) : NULL;
+		rec->certificate_error = renew(w, cr, m->tls, &err) < 0 ? xstrdup(err.msg) : NULL;
 		rec->certificate_generation = generation;
 		rec->certificate_due_ms =
 			clock_mono_ms() + (rec->certificate_error ? RETRY_MS : CHECK_MS);

@@ -362,6 +362,8 @@ static int write_one(struct worker *w, struct record *rec, const json_t *world, 
 		return act_create_scaler_secret(w, rec, &ref, world, err);
 	if (strcmp(verb, "sql_secret") == 0)
 		return act_create_sql_secret(w, &ref, world, write, err);
+	if (strcmp(verb, "root_secret") == 0)
+		return act_create_root_secret(w, &ref, write, err);
 	if (strcmp(verb, "forget") == 0)
 		return act_forget_claim(w, &ref, world, write, err);
 	if (strcmp(verb, "delete") == 0)

@@ -340,6 +340,7 @@ void model_cluster_free(struct model_cluster *m)
 	free(m->fe_name);
 	free(m->fe_ns);
 	free(m->warehouse);
+	json_decref(m->tls);
 	json_decref(m->cr);
 	free(m);
 }
@@ -349,6 +350,11 @@ void model_set_conf(struct model_cluster *m, enum model_role role, struct str te
 	model_ports_from_conf(role, text, &m->part[role].ports);
 	if (role == MODEL_FE)
 		model_extras_conf(m);
+}
+
+char *model_root_secret(const struct model_cluster *m)
+{
+	return xasprintf("%s-root-password", m->name);
 }
 
 bool model_says(const json_t *cr, const char *annotation)

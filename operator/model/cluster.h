@@ -34,7 +34,10 @@ struct model_part {
 	int64_t replicas;
 	char *image;
 	bool run_as_non_root, read_only_root;
-	bool spread; /* the pods prefer different machines and zones; the planner decides */
+	/* The planner decides these. */
+	bool spread;      /* the pods prefer different machines and zones */
+	bool by_token;    /* a worker registers with the cluster token */
+	bool closes_root; /* an FE rejects root if it has no password */
 	/* -1: not given; 0 removes the probe */
 	int64_t startup_s, liveness_s, readiness_s;
 	int64_t grace_s;           /* terminationGracePeriodSeconds, else made from drainSeconds */
@@ -71,6 +74,7 @@ struct model_cluster {
 	bool engine; /* the image is Roost's: annotation roost.io/engine: "true" */
 	bool wait_for_full_rollout;
 	bool awaits_named_restore; /* MODEL_AWAIT_RESTORE applies; the planner decides */
+	json_t *tls; /* the TLS that the nodes are to have, shaped as spec.tls, or NULL; the planner decides */
 	struct model_part part[MODEL_ROLES];
 	struct model_scaling scaling;
 	bool hpa;                 /* autoScalingPolicy is given */
@@ -112,6 +116,9 @@ char *model_warehouse_sql(const char *name); /* malloc'd: "-" is no letter of SQ
 
 /* The text of the role's conf file, once the ConfigMap was read. */
 void model_set_conf(struct model_cluster *m, enum model_role role, struct str text);
+
+/* The default Secret with a generated root password (malloc'd). */
+char *model_root_secret(const struct model_cluster *m);
 
 /* A DNS label: safe in paths, labels and the names made from it. */
 bool model_name_ok(const char *name);

@@ -65,6 +65,7 @@ void model_ports_from_conf(enum model_role role, struct str text, struct model_p
 		ret->rpc = port_of(text, "rpc_port", 9020);
 		ret->query = port_of(text, "query_port", 9030);
 		ret->edit_log = port_of(text, "edit_log_port", 9010);
+		ret->keystore = model_conf_exact(text, "ssl_keystore_location").len > 0;
 		ret->shared_data = mode.p && memmem(mode.p, mode.len, "shared_data", 11) != NULL;
 		return;
 	}

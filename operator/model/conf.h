@@ -17,6 +17,7 @@ struct model_ports {
 	int thrift, web, heartbeat, brpc; /* BE (be_port) and CN (thrift_port, else be_port) */
 	int arrow_flight;                 /* 0: not set */
 	bool shared_data;                 /* FE: run_mode = shared_data */
+	bool keystore; /* FE: ssl_keystore_location gives its clients a certificate */
 };
 
 /* text may be empty: StarRocks' defaults. */

@@ -31,6 +31,20 @@ char *model_warehouse_sql(const char *name)
 	return sql;
 }
 
+/* CNs that were not given root's password can only register with the token. */
+static json_t *registration(const json_t *cr, const json_t *cluster)
+{
+	json_t *own = data_get(cluster, "spec.workerRegistration");
+	bool is_protected = data_get(cluster, "spec.rootPasswordSecret") ||
+	                    data_get(cluster, "status.rootPasswordSecret");
+	if (own || !is_protected || !model_says(cluster, MODEL_ENGINE_ANNOTATION))
+		return json_incref(own);
+	DATA_EACH(variable, data_get(cr, "spec.template.envVars"))
+		if (data_is(variable, "name", "MYSQL_PWD"))
+			return NULL;
+	return json_string("Token");
+}
+
 static json_t *as_cluster(const json_t *cr, const json_t *cluster)
 {
 	json_t *copy = json_pack("{s:{}, s:{}}", "metadata", "spec");
@@ -59,8 +73,8 @@ static json_t *as_cluster(const json_t *cr, const json_t *cluster)
 		json_object_set(status, "starRocksCnStatus", json_object_get(cr, "status"));
 		json_object_set_new(copy, "status", status);
 	}
-	json_object_set(json_object_get(copy, "spec"), "workerRegistration",
-	                data_get(cluster, "spec.workerRegistration"));
+	json_object_set_new(json_object_get(copy, "spec"), "workerRegistration",
+	                    registration(cr, cluster));
 	if (data_get(cluster, "status.tls"))
 		data_set(copy, "status.tls", json_deep_copy(data_get(cluster, "status.tls")));
 	return copy;

@@ -1,4 +1,4 @@
-/* spec.tls.allPorts: checks the certificate's Secret, and calls the FE's HTTP port over TLS. */
+/* Checks the Secret with the nodes' certificate, and calls the FE's HTTP port over TLS. */
 #include <errno.h>
 
 #include <openssl/err.h>

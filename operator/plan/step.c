@@ -8,6 +8,7 @@
 #include "operator/plan/change/level.h"
 #include "operator/plan/everyday/lost.h"
 #include "operator/plan/everyday/restore.h"
+#include "operator/plan/everyday/root.h"
 #include "operator/plan/everyday/tls.h"
 #include "operator/plan/step_priv.h"
 
@@ -157,7 +158,8 @@ static void want_hpa(struct step *s)
 
 static void plan_objects(struct step *s)
 {
-	/* Pods of Roost's engine mount it. */
+	/* Pods of Roost's engine mount both. */
+	step_root_secret(s);
 	want_token(s);
 	/* One FE alone restores a catalog: who else may be there follows from it. */
 	enum step_recovery recovery = step_recovery(s);
@@ -223,6 +225,9 @@ static json_t *status_of(struct step *s)
 	json_t *status = step_status(s);
 	if (tls)
 		json_object_set_new(status, "tls", tls);
+	json_t *root = data_get(s->m->cr, "status.rootPasswordSecret");
+	if (root)
+		json_object_set(status, "rootPasswordSecret", root);
 	json_t *level = step_level_status(s);
 	if (level)
 		json_object_set_new(status, "featureLevel", level);
@@ -265,6 +270,13 @@ static void take_conf(struct model_cluster *m, const json_t *world)
 	}
 }
 
+void step_cluster_defaults(const json_t *world, struct model_cluster *m)
+{
+	const struct step s = { .world = world, .m = m };
+	step_root_begin(&s, m);
+	m->tls = step_tls_wanted(&s);
+}
+
 int step_plan(const json_t *world, const struct render_options *options, json_t **ret_plan,
               struct err *err)
 {
@@ -304,6 +316,7 @@ int step_plan(const json_t *world, const struct render_options *options, json_t 
 		*ret_plan = plan_of(&s, json_deep_copy(json_object_get(m->cr, "status")));
 		return 0;
 	}
+	step_cluster_defaults(present, m);
 	step_tls_begin(&s, m);
 	step_restore_begin(&s, m);
 	run_passes(&s, m);

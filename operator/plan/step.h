@@ -16,6 +16,8 @@
  * rival: "Kind/name" of an object that upstream's operator goes on writing; absent while there is none.
  * unissued: why the certificate of spec.tls.issue could not be issued; absent otherwise.
  * classless: the name of a claim without a StorageClass that keeps a pod from being scheduled; absent while there is none.
+ * root_secret_missing: the Secret with a generated root password does not exist. retained: nor does the FEs' set, but their claims do.
+ * warehouse_pods [pod]: those of the cluster's warehouses, while TLS changes its mode.
  * unkept: what the server dropped of the last status, absent when it kept all.
  * handover_ms: for how long plans have asked for another leader; absent while they do not.
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.
@@ -32,6 +34,9 @@
 
 int step_plan(const json_t *world, const struct render_options *options, json_t **ret_plan,
               struct err *err);
+
+/* Once for a model with its configuration: adds the root Secret and the TLS that the cluster has without a field. */
+void step_cluster_defaults(const json_t *world, struct model_cluster *m);
 
 /* How soon to look at the events of an object whose status does not tell why it is stuck; 0: it is not. */
 int64_t step_suspect_ms(const json_t *object, int64_t now_ms);

@@ -86,6 +86,34 @@ static char *fe_service(const struct model_cluster *m, enum model_role role)
 	return far ? xasprintf("%s-fe-service.%s", name, ns) : xasprintf("%s-fe-service", name);
 }
 
+/* The chart names root's Secret in the workers' variables, which would otherwise restart existing pods. */
+static void env_forget_root(struct env *e, const char *secret)
+{
+	DATA_EACH(one, e->list) {
+		if (secret && data_is(one, "name", "MYSQL_PWD") &&
+		    data_is(one, "valueFrom.secretKeyRef.name", secret)) {
+			json_array_remove(e->list, one_at);
+			return;
+		}
+	}
+}
+
+static void env_login(struct env *e, const struct model_cluster *m, enum model_role role)
+{
+	struct kube_password root = kube_login_root(m->cr);
+	autofree char *http = xasprintf("%d", m->part[MODEL_FE].ports.http);
+	if (m->part[role].by_token) {
+		env_forget_root(e, root.secret ? root.secret
+		                               : kube_login_env(m->part[MODEL_FE].env).secret);
+		env_value(e, "ROOST_FE_HTTP_PORT", http);
+	} else if (root.secret) {
+		env_add(e, json_pack("{s:s, s:{s:{s:s, s:s}}}", "name", "MYSQL_PWD", "valueFrom",
+		                     "secretKeyRef", "name", root.secret, "key", root.key));
+	}
+	if (m->part[role].closes_root)
+		env_value(e, "ROOST_OPEN_ROOT", "false");
+}
+
 static json_t *pod_env(const struct model_cluster *m, enum model_role role,
                        const struct render_options *options)
 {
@@ -108,13 +136,7 @@ static json_t *pod_env(const struct model_cluster *m, enum model_role role,
 		autofree char *path = xasprintf("/etc/starrocks/%s/conf", r);
 		env_value(&e, "CONFIGMAP_MOUNT_PATH", path);
 	}
-	struct kube_password root = kube_login_root(m->cr);
-	autofree char *http = xasprintf("%d", m->part[MODEL_FE].ports.http);
-	if (m->engine && role != MODEL_FE && data_is(m->cr, "spec.workerRegistration", "Token"))
-		env_value(&e, "ROOST_FE_HTTP_PORT", http);
-	else if (root.secret)
-		env_add(&e, json_pack("{s:s, s:{s:{s:s, s:s}}}", "name", "MYSQL_PWD", "valueFrom",
-		                      "secretKeyRef", "name", root.secret, "key", root.key));
+	env_login(&e, m, role);
 	/* The image's entrypoint makes the warehouse and joins it. */
 	if (m->warehouse)
 		env_value(&e, "KUBE_STARROCKS_MULTI_WAREHOUSE", m->warehouse);
@@ -355,7 +377,7 @@ int render_pod(const struct model_cluster *m, enum model_role role,
 	}
 	if (render_volumes(m, role, options, pod, err) < 0)
 		return err_wrap(err, "spec.%s", spec_key[role]);
-	render_tls(m, pod);
+	render_tls(m, role, pod);
 	*ret = TAKE_PTR(pod);
 	return 0;
 }

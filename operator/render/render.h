@@ -118,8 +118,11 @@ int render_check_lists(const json_t *object, struct err *err);
 /* name-NNNN, from upstream's hash of the mount. */
 char *render_volume_name(const char *name, const char *mount, const char *sub, bool hash);
 
-/* spec.tls.allPorts: adds the certificate, the environment and this label, as status.tls has them (tls.c). */
+/* Adds the certificate, the environment and this label, as status.tls has them (tls.c). */
 #define RENDER_TLS_LABEL "roost.io/tls"
-void render_tls(const struct model_cluster *m, json_t *pod);
+#define RENDER_TLS_VOLUME "roost-cluster-tls"
+/* The FEs have this variable while their clients may use clear text. */
+#define RENDER_CLEAR_TEXT_SCANS "ROOST_CLEAR_TEXT_SCANS"
+void render_tls(const struct model_cluster *m, enum model_role role, json_t *pod);
 
 #endif

@@ -276,26 +276,22 @@ capabilities: {drop: [ALL]}
 - apiGroups: [roost.io]
   resources: [roostdatabases/status, roostroles/status, roostusers/status]
   verbs: [patch]
-{{- end -}}
-
-{{- define "roost.scalerRules" -}}
-- apiGroups: [starrocks.com]
-  resources: [starrocksclusters, starrockswarehouses]
-  verbs: [get, list, watch]
-- apiGroups: [""]
-  resources: [secrets]
-  verbs: [get]
-{{- if .Values.scaler.secretNames }}
-  resourceNames: {{ toJson .Values.scaler.secretNames }}
-{{- end }}
-- apiGroups: [""]
-  resources: [configmaps]
-  verbs: [get, create, patch]
-{{- if ne (toString .Values.scaler.scaleDeployments) "false" }}
+{{- if .Values.scaler.enabled }}
+# For the scaler's Roles. Kubernetes lets the operator grant only the rights that it has.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [roles, rolebindings]
+  verbs: [create, patch]
 - apiGroups: [apps]
   resources: [deployments/scale]
   verbs: [get, patch]
 {{- end }}
+{{- end -}}
+
+{{/* The operator grants the rest by name, in a Role for each cluster. */}}
+{{- define "roost.scalerRules" -}}
+- apiGroups: [starrocks.com]
+  resources: [starrocksclusters, starrockswarehouses]
+  verbs: [get, list, watch]
 {{- end -}}
 
 {{/*

@@ -66,6 +66,7 @@ spec:
         {{- end }}
         - --scaler-url=http{{ if (.Values.scaler.tls).enabled }}s{{ end }}://roost-scaler.{{ .Release.Namespace }}.svc:9091
         - --scaler-token-file=/etc/roost/scaler/token
+        - --scaler-account={{ .Release.Namespace }}/roost-scaler
         {{- else }}
         - --scaler-url=
         {{- end }}

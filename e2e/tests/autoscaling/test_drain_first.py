@@ -13,6 +13,7 @@ import pytest
 from conftest import wait_until
 from double_fixture import Kubelet, World
 from fe_double import FeDouble
+from operator_fixture import cr as engine_cr
 from operator_fixture import operators
 
 MIB = 1024 * 1024
@@ -109,8 +110,7 @@ def w(plane, tmp_path):
         world = World(plane, namespace, go)
         world.fronts = fronts
         cr = world.cr(fe=(2, {}), cn=(3, {}))
-        cr["metadata"]["annotations"] = {"roost.io/engine": "true"}
-        plane.apply([cr])
+        plane.apply([engine_cr(namespace, **cr["spec"])])
         go("--watch-nodes=karpenter.sh/nodepool")
         address = wait_until("the FE Service's address", lambda: plane.get(
             "-n", namespace, "svc", "c-fe-service")["spec"]["clusterIP"], 60)

@@ -94,6 +94,7 @@ def w(plane, tmp_path, monkeypatch):
     monkeypatch.setattr(double_fixture, "FeDouble", Fe)
     with world(plane, tmp_path) as one:
         one.in_hosts, one.scaler, one.folder = in_hosts, None, tmp_path
+        one.flags = (f"--scaler-account={one.namespace}/scaler",)
         one.more = {"sqlUser": {"enabled": True}}
         try:
             yield one

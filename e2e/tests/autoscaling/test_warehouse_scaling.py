@@ -37,7 +37,7 @@ class Scene:
         self.plane.apply([conf, cluster], self.data)
         self.plane.apply([self.warehouse("near-etl")], self.data)
         self.plane.apply([self.warehouse("far", starRocksClusterNamespace=self.data)], self.far)
-        self.go(f"--scaler-url=http://127.0.0.1:{self.port}")
+        self.go(f"--scaler-url=http://127.0.0.1:{self.port}", f"--scaler-account={self.data}/scaler")
         address = wait_until("the FE Service's address", lambda: self.plane.get(
             "-n", self.data, "svc", "c-fe-service")["spec"]["clusterIP"], 60)
         self.double = FeDouble(address, shared_data=True, multi_warehouse=True)

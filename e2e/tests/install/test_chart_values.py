@@ -178,10 +178,11 @@ def test_replicas_are_spread_and_have_a_budget(program):
         ("kubernetes.io/hostname", "topology.kubernetes.io/zone"), spec["selector"])
 
 
-@pytest.mark.parametrize("value, granted", [("false", False), ("null", True)])
-def test_the_right_to_scale_deployments_can_be_withheld(value, granted):
-    rules = one(rendered(f"--set=scaler.scaleDeployments={value}"), "ClusterRole", "roost-scaler")["rules"]
-    assert any("deployments/scale" in rule["resources"] for rule in rules) == granted
+def test_the_scaler_gets_its_rights_from_the_operator():
+    docs = rendered("--set=scaler.scaleDeployments=true,scaler.secretNames={a}")
+    assert [rule["apiGroups"] for rule in one(docs, "ClusterRole", "roost-scaler")["rules"]] == [["starrocks.com"]]
+    assert "rolebindings" in str(one(docs, "ClusterRole", "roost-operator"))
+    assert "rolebindings" not in str(one(rendered("--set=scaler.enabled=false"), "ClusterRole", "roost-operator"))
 
 
 def test_directory_secrets_are_mounted_where_the_fe_reads_them():

@@ -27,6 +27,10 @@ def printed(cluster):
     cluster.kubectl("delete", "namespace", NAMESPACE, "roost-system", "--wait=true", timeout=180)
 
 
+def root_password(cluster):
+    return base64.b64decode(cluster.get("secret", "-n", NAMESPACE, "quickstart-root-password")["data"]["password"]).decode()
+
+
 def test_all_thirteen_answers_are_duckdbs(printed):
     assert len(re.findall(r"q\d\.\d: +\d+ rows in +\d+ ms, equal to DuckDB's", printed)) == 13
 
@@ -78,8 +82,10 @@ def test_pods_are_restricted_and_own_no_token_of_the_api(printed, cluster):
 
 @pytest.mark.soak
 def test_iceberg_facts_join_local_dimensions_while_compute_nodes_come_and_go(printed, cluster):
+    host, password = re.search(r"mysql -h (\S+)", printed)[1], root_password(cluster)
+
     def sql(text):
-        with pymysql.connect(host=re.search(r"mysql -h (\S+)", printed)[1], port=9030, user="root", database="ssb") as c, c.cursor() as cur:
+        with pymysql.connect(host=host, port=9030, user="root", password=password, database="ssb") as c, c.cursor() as cur:
             cur.execute(text)
             return cur.fetchall()
 
@@ -103,7 +109,7 @@ def test_iceberg_facts_join_local_dimensions_while_compute_nodes_come_and_go(pri
 
 def test_no_secret_in_any_log(printed, cluster):
     token = cluster.get("secret", "-n", NAMESPACE, "quickstart-roost-token")["data"]["token"]
-    secrets = [base64.b64decode(token).decode().strip(), "quickstart-only"]
+    secrets = [base64.b64decode(token).decode().strip(), "quickstart-only", root_password(cluster)]
     for pod in cluster.get("pods", "-n", NAMESPACE)["items"]:
         log = cluster.kubectl("-n", NAMESPACE, "logs", pod["metadata"]["name"], "--all-containers")
         assert not [s for s in secrets if s in log], pod["metadata"]["name"]

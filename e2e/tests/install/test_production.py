@@ -107,6 +107,7 @@ class Site:
                 ("roost-scaler", [f"--listen=127.0.0.1:{self.scaler_port}", "--token-file=token",
                                   "--tls-cert=good.crt", "--tls-key=fe.key"]),
                 ("roost-operator", [f"--scaler-url=https://localhost:{self.scaler_port}", "--scaler-token-file=token", "--backups",
+                                    f"--scaler-account={NAMESPACE}/roost-scaler",
                                     "--scaler-ca-file=ca.pem", f"--metrics-bind-address=127.0.0.1:{self.metrics_port}",
                                     "--health-probe-bind-address=0"])):
             config = self.plane.write_kubeconfig(self.folder / f"{name}.kubeconfig", self.kubectl("create", "token", name).strip())
@@ -203,16 +204,16 @@ def test_a_deleted_namespace_is_restored(site):
 
 
 @pytest.mark.soak
-def test_tls_is_switched_on_and_off_in_a_running_cluster(site):
+def test_tls_for_clients_is_required_and_relaxed_in_a_running_cluster(site):
     site.install("cluster.tls.enabled=false", "cluster.fe.replicas=1", "cluster.be.replicas=1", "cluster.cn.minReplicas=1")
-    site.wait("src/analytics", "Running")
+    site.wait("src/analytics", "Running", tls="internal")
     for statement in "CREATE DATABASE d", "CREATE TABLE d.t AS SELECT 1 k":
         site.sql(statement, ssl_disabled=True)
     pods = set(site.kubelet.pods)
     site.upgrade("cluster.tls.enabled=true")
-    site.wait("src/analytics", "TlsRefused", "Secret analytics-tls cannot be read")
+    site.wait("src/analytics", "TlsRefused", "Secret analytics-tls cannot be read", tls="internal")
     site.issue("expired")
-    site.wait("src/analytics", "TlsRefused", "has expired")
+    site.wait("src/analytics", "TlsRefused", "has expired", tls="internal")
     assert set(site.kubelet.pods) == pods
     site.issue("good")
     site.wait("src/analytics", "Running", tls="required")
@@ -220,5 +221,5 @@ def test_tls_is_switched_on_and_off_in_a_running_cluster(site):
     with pytest.raises(AssertionError, match="5205"):
         site.sql("SELECT 1", ssl_disabled=True)
     site.upgrade("cluster.tls.enabled=false")
-    site.wait("src/analytics", "Running")
+    site.wait("src/analytics", "Running", tls="internal")
     assert site.sql("SELECT k FROM d.t", ssl_disabled=True) == ((1,),)

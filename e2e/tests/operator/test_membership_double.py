@@ -382,11 +382,13 @@ def test_volumes_grow_around_running_pods(w):
                         "spec": {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "grows",
                                  "hostPath": {"path": "/tmp"},
                                  "claimRef": {"namespace": w.namespace, "name": f"be-data-c-be-{i}"}}}])
-    wait_until("bound claims", lambda: all(p["status"].get("phase") == "Bound" for p in w.get("pvc")["items"]), 60)
+    of_backends = "pvc", "-l", "app.starrocks.ownerreference/name=c-be"
+    wait_until("bound claims", lambda: [p["status"].get("phase") for p in w.get(*of_backends)["items"]] == ["Bound"] * 2, 60)
     uids = {p["metadata"]["uid"] for p in w.pods("be")}
     before = w.get("sts", "c-be")
     w.patch(be=volume("20Gi"))
-    wait_until("claims grow", lambda: all(p["spec"]["resources"]["requests"]["storage"] == "20Gi" for p in w.get("pvc")["items"]), 60)
+    wait_until("claims grow", lambda: all(p["spec"]["resources"]["requests"]["storage"] == "20Gi"
+                                          for p in w.get(*of_backends)["items"]), 60)
     wait_until("the set is made anew", lambda: w.plane.kubectl(
         "-n", w.namespace, "get", "sts", "c-be", "-o", "jsonpath={.spec.volumeClaimTemplates[0].spec.resources.requests.storage}",
         check=False) == "20Gi", 60)

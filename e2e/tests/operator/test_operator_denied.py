@@ -13,7 +13,7 @@ import yaml
 
 from conftest import REPO, run, wait_until
 from fault_plane import SEED, SOAK, Kept, account, difference, sample, scene
-from operator_fixture import part
+from operator_fixture import cr, part
 
 SAMPLE, WORDS = 3, ("", "events", "patch")
 JOBS = int(os.environ.get("ROOST_JOBS", "4" if SOAK else "2"))
@@ -32,6 +32,9 @@ UNUSED = {("statefulsets", "delete"), ("persistentvolumeclaims", "get"), ("starr
     ("starrockswarehouses/finalizers", "update"), ("persistentvolumeclaims", "patch")}
 # Nor does it have a certificate to renew, or lose a Node. The operator runs without its flags for the roost.io resources.
 UNUSED |= {("secrets", "update"), ("nodes", "get")}
+# It has no scaler either.
+UNUSED |= {(kind, v) for kind in ("roles", "rolebindings") for v in ("create", "patch")}
+UNUSED |= {("deployments/scale", v) for v in ("get", "patch")}
 
 
 def chart_rules():
@@ -59,10 +62,8 @@ def user(s, without):
 def cluster(s):
     hpa = {"minReplicas": 1, "maxReplicas": 3, "hpaPolicy": {"metrics": [{"type": "Resource", "resource": {
         "name": "cpu", "target": {"type": "Utilization", "averageUtilization": 60}}}]}}
-    return {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster",
-            "metadata": {"name": "c", "namespace": s.namespace, "annotations": {"roost.io/engine": "true"}},
-            "spec": {"starRocksFeSpec": {**part(1), "configMapInfo": {"configMapName": "conf", "resolveKey": "fe.conf"}},
-                     "starRocksBeSpec": part(3), "starRocksCnSpec": {**part(1), "autoScalingPolicy": hpa}, "starRocksFeProxySpec": {"replicas": 1}}}
+    return cr(s.namespace, starRocksFeSpec=part(1, configMapInfo={"configMapName": "conf", "resolveKey": "fe.conf"}),
+              starRocksBeSpec=part(3), starRocksCnSpec=part(1, autoScalingPolicy=hpa), starRocksFeProxySpec={"replicas": 1})
 
 
 def first_half(s):

@@ -1,7 +1,21 @@
 """What a manifest with no further field gets from the operator, with a real API server."""
 
-from conftest import wait_until
-from operator_fixture import condition, cr, operators, part
+import base64
+import contextlib
+import http.client
+import json
+
+import pymysql
+import pytest
+
+import go_modules
+from conftest import REPO, wait_until
+from engine_fixture import BUILD
+from operator_fixture import bare_cr, condition, cr, operators, part, wait_ready
+from process_kubelet import ProcessKubelet
+from releases import release
+
+RELEASE_0_4_7 = "4680f27a"
 
 
 def test_claims_without_a_storage_class_are_reported(plane, plane_namespace, tmp_path):
@@ -18,3 +32,118 @@ def test_claims_without_a_storage_class_are_reported(plane, plane_namespace, tmp
         plane.kubectl("-n", ns, "patch", "pvc", "fe-meta-c-fe-0", "-p", '{"spec": {"storageClassName": "standard"}}')
         plane.kubectl("-n", ns, "annotate", "pod", "c-fe-0", "retried=true")
         wait_until("the class is found", lambda: condition(plane, ns, "Degraded").get("reason") == "Unschedulable")
+
+
+def test_the_scaler_may_use_only_the_objects_of_its_clusters(plane, plane_namespace, tmp_path):
+    ns = plane_namespace
+
+    def may(*request):
+        return plane.kubectl("-n", ns, "auth", "can-i", f"--as=system:serviceaccount:{ns}:scaler", *request, check=False).strip() == "yes"
+
+    with operators(plane, ns, tmp_path) as start:
+        start(f"--scaler-account={ns}/scaler")
+        plane.apply([bare_cr(ns, starRocksFeSpec=part())])
+        wait_until("the scaler's Role", lambda: may("get", "secret/c-roost-token"))
+        assert may("get", "secret/c-roost-tls") and may("patch", "configmap/c-roost-history")
+        assert may("patch", "deployment/c-cn", "--subresource=scale")
+        assert not may("get", "secret/c-root-password") and not may("patch", "configmap/other")
+
+
+class Pods(ProcessKubelet):
+    def engine_programs(self, pod):
+        return release(RELEASE_0_4_7) if pod.container["image"].endswith(":0.4.7") else BUILD
+
+
+class Site:
+    """Cluster c with one FE and one BE, whose pods run as processes."""
+
+    def __init__(self, plane, kubelet):
+        self.plane, self.kubelet, self.ns, self.operator = plane, kubelet, kubelet.namespace, None
+
+    def operate(self, programs):
+        if self.operator:
+            self.operator.stop()
+        self.operator = self.kubelet.spawn(
+            "operator", programs / "roost-operator", f"--kubeconfig={self.plane.kubeconfig}", f"--namespace={self.ns}", "--scaler-url=",
+            "--sql-objects", "--metrics-bind-address=0", "--health-probe-bind-address=0")
+
+    def declare(self, version, **spec):
+        role = {"image": f"roost/engine:{version}"}
+        volumes = {name: [{"name": f"{name}-{end}", "mountPath": f"/opt/starrocks/{name}/{folder}", "storageSize": "1Gi"}]
+                   for name, end, folder in (("fe", "meta", "meta"), ("be", "data", "storage"))}
+        self.plane.apply([bare_cr(self.ns, starRocksFeSpec=role | {"storageVolumes": volumes["fe"]},
+                                  starRocksBeSpec=role | {"storageVolumes": volumes["be"]}, **spec)])
+
+    def wait_for_tls(self):
+        wait_until("TLS", lambda: self.plane.get("-n", self.ns, "src/c")["status"].get("tls", {}).get("mode") == "internal", 400)
+        wait_ready(self.plane, self.ns, timeout=200)
+
+    def password(self):
+        return base64.b64decode(self.plane.get("-n", self.ns, "secret/c-root-password")["data"]["password"]).decode()
+
+    def sql(self, statement, password=""):
+        host = self.kubelet.call("services/c-fe-service")["spec"]["clusterIP"]
+        with pymysql.connect(host=host, port=9030, user="root", password=password, ssl_disabled=True) as link, link.cursor() as cursor:
+            cursor.execute(statement)
+            link.commit()
+            return cursor.fetchall()
+
+    def pod(self, name):
+        return next(pod for pod in self.kubelet.pods.values() if pod.name == name)
+
+    def check_protection(self):
+        with pytest.raises(pymysql.OperationalError, match="1045"):
+            self.sql("SELECT 1")
+        assert self.sql("SELECT k FROM d.t", self.password()) == ((7,),)
+        assert ("'roost_operator'@'%'",) in self.sql("SHOW USERS", self.password())
+        assert "MYSQL_PWD" not in json.dumps(self.pod("c-be-0").container)
+        with contextlib.closing(http.client.HTTPConnection(self.pod("c-be-0").ip, 8060, timeout=30)) as clear_text:
+            with pytest.raises(ConnectionError):
+                clear_text.request("GET", "/")
+                clear_text.getresponse()
+
+
+@pytest.fixture
+def site(plane, plane_namespace, tmp_path):
+    go_modules.install(plane, go_modules.crds(*(REPO / "crds").glob("roost.io_*.yaml")))
+    with Pods(plane, plane_namespace, tmp_path) as kubelet:
+        one = Site(plane, kubelet)
+        yield one
+        one.operator.stop()
+
+
+@pytest.mark.long("operator")
+@pytest.mark.timeout(600)
+def test_a_new_cluster_is_protected_and_keeps_its_password(site):
+    site.operate(BUILD)
+    site.declare("dev")
+    site.wait_for_tls()
+    password = site.password()
+    site.sql("CREATE DATABASE d", password)
+    site.sql("CREATE TABLE d.t AS SELECT 7 k", password)
+    site.check_protection()
+    site.plane.kubectl("-n", site.ns, "delete", "src/c", "--cascade=foreground")
+    wait_until("the pods end", lambda: not site.kubelet.pods)
+    site.declare("dev")
+    site.wait_for_tls()
+    assert site.password() == password
+    site.check_protection()
+
+
+@pytest.mark.long("operator")
+@pytest.mark.timeout(900)
+def test_an_existing_cluster_is_protected_with_its_next_image(site):
+    site.operate(release(RELEASE_0_4_7, "roost-operator"))
+    site.declare("0.4.7")
+    wait_ready(site.plane, site.ns, timeout=200)
+    site.sql("CREATE DATABASE d")
+    site.sql("CREATE TABLE d.t AS SELECT 7 k")
+    pods = set(site.kubelet.pods)
+    site.operate(BUILD)
+    wait_until("the open root is reported", lambda: condition(site.plane, site.ns, "RootWithoutPassword"))
+    site.declare("dev")
+    wait_until("the image waits", lambda: condition(site.plane, site.ns, "Degraded").get("reason") == "RootPasswordRequired")
+    assert set(site.kubelet.pods) == pods and site.sql("SELECT k FROM d.t") == ((7,),)
+    site.declare("dev", rootPasswordSecret={"name": "c-root-password", "generate": True})
+    site.wait_for_tls()
+    site.check_protection()

@@ -154,11 +154,12 @@ class World:
         self.plane, self.namespace, self.go = plane, namespace, go
         self.double = self.kubelet = None
         self.more = {}  # of the CR's spec
+        self.flags = ()  # The operator gets these flags.
 
     def create(self, shared_data=False, port=9030, **parts):
         """Parts as (replicas, more); the double stands behind the Service before the first FE pod is ready."""
         self.plane.apply([self.cr(**parts)])
-        self.go()
+        self.go(*self.flags)
         address = wait_until("the FE Service's address", lambda: self.plane.get(
             "-n", self.namespace, "svc", "c-fe-service")["spec"]["clusterIP"], 60)
         self.double = FeDouble(address, port=port, shared_data=shared_data)

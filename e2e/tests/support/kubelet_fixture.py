@@ -76,13 +76,17 @@ class Quick:
         # Several of them share a small machine with whatever else is tested.
         for part in ("starRocksFeSpec", "starRocksBeSpec", "starRocksCnSpec"):
             spec[part]["requests"] = {"cpu": "20m", "memory": "192Mi"}
-        self.fe = None
+        self.fe = self.password = None
 
     def start(self, timeout=240):
         self.cluster.apply(self.objects, self.namespace)
         self.fe = wait_until("the FE's Service", lambda: self.cluster.get(*self.of, "svc", f"{NAME}-fe-service")["spec"]["clusterIP"], 60)
+        self.password = wait_until("root's password", lambda: self.secret("root-password", "password"), 60)
         wait_until("the FE answers", lambda: self.try_sql("SELECT 1"), timeout)
         wait_until("a backend is alive", lambda: any(n["Alive"] == "true" for n in self.nodes("BACKENDS")), timeout)
+
+    def secret(self, name, key):
+        return base64.b64decode(self.cluster.get(*self.of, "secret", f"{NAME}-{name}")["data"][key]).decode()
 
     def load(self):
         """d.f in the bucket; with no compute node yet the INSERT waits for the first."""
@@ -92,7 +96,8 @@ class Quick:
         self.sql(f"INSERT INTO d.f SELECT r.range, r.range % 17 FROM range({ROWS}) r")
 
     def sql(self, statement, **options):
-        settings = {"host": self.fe, "port": 9030, "user": "root", "connect_timeout": 10, "read_timeout": 280, "autocommit": True}
+        settings = {"host": self.fe, "port": 9030, "user": "root", "password": self.password,
+                    "connect_timeout": 10, "read_timeout": 280, "autocommit": True}
         connection = Client(**{**settings, **options})
         try:
             with connection.cursor() as cursor:

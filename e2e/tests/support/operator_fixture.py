@@ -51,6 +51,17 @@ def part(replicas=1, **more):
 
 
 def cr(namespace, name="c", **parts):
+    """For pods and stand-in FEs that have neither a certificate nor, unless the manifest names one, a root password."""
+    if fe := parts.get("starRocksFeSpec"):
+        given = fe.get("feEnvVars", [])
+        unset = {"ROOST_TLS_MODE": "off"} if "tls" not in parts else {}
+        if "rootPasswordSecret" not in parts and all(variable["name"] != "MYSQL_PWD" for variable in given):
+            unset["MYSQL_PWD"] = ""
+        parts["starRocksFeSpec"] = fe | {"feEnvVars": given + [{"name": key, "value": value} for key, value in unset.items()]}
+    return bare_cr(namespace, name, **parts)
+
+
+def bare_cr(namespace, name="c", **parts):
     return {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster",
             "metadata": {"name": name, "namespace": namespace, "annotations": {"roost.io/engine": "true"}}, "spec": parts}
 

@@ -115,6 +115,8 @@ static int read_scans(struct conf_fe *c, struct err *err)
 	bool allowed = false;
 	if (conf_bool(c->raw, "roost_clear_text_scans", false, &allowed, err) < 0)
 		return err->code;
+	if (!conf_str(c->raw, "roost_clear_text_scans", NULL))
+		allowed = str_eqs(str_of(getenv("ROOST_CLEAR_TEXT_SCANS")), "true");
 	c->scans_refused = c->tls.mode == TLS_REQUIRED ||
 	                   (!allowed && (c->tls.mode != TLS_OFF || c->tls_location));
 	return 0;

@@ -29,5 +29,7 @@ int conf_tls_load(const struct conf *c, struct tls_node *ret, struct err *err)
 	(void)snprintf(ret->key, TLS_FILE_MAX, "%.*s/tls.key", TLS_DIR_MAX, dir);
 	(void)snprintf(ret->ca, TLS_FILE_MAX, "%.*s/ca.crt", TLS_DIR_MAX, dir);
 	ret->dir = dir;
+	ret->internal_required = ret->mode >= TLS_PREFERRED &&
+	                         str_eqs(str_of(getenv("ROOST_TLS_INTERNAL_REQUIRED")), "true");
 	return access(ret->ca, R_OK) < 0 ? err_errno(err, "roost_tls_dir: %s", ret->ca) : 0;
 }

@@ -4,9 +4,9 @@
 
 #include "lib/data/json.h"
 #include "operator/plan/change/level.h"
+#include "operator/plan/everyday/root.h"
 
-/* The pod spec of the role's set or, while that is being recreated, of one of its pods. NULL: the role is new. */
-static const json_t *running_spec(const struct step *s, enum model_role role)
+const json_t *step_running_spec(const struct step *s, enum model_role role)
 {
 	const json_t *live = step_live(s, RENDER_ROLE_SET(role));
 	if (live)
@@ -17,24 +17,53 @@ static const json_t *running_spec(const struct step *s, enum model_role role)
 	return NULL;
 }
 
-static bool image_changes(const struct step *s, enum model_role role)
+bool step_image_changes(const struct step *s, enum model_role role)
 {
 	const char *image = step_live_image(s, role);
 	return image && s->m->part[role].present && strcmp(image, s->m->part[role].image) != 0;
 }
 
+const json_t *step_running_variable(const struct step *s, enum model_role role, const char *name)
+{
+	DATA_EACH(container, data_get(step_running_spec(s, role), "containers")) {
+		if (!data_is(container, "name", MODEL_ROLE_NAME[role]))
+			continue;
+		DATA_EACH(variable, data_get(container, "env"))
+			if (data_is(variable, "name", name))
+				return variable;
+	}
+	return NULL;
+}
+
+static bool gets_variable(const struct step *s, enum model_role role, const char *name)
+{
+	return !step_running_spec(s, role) || step_image_changes(s, role) ||
+	       step_running_variable(s, role, name);
+}
+
+static bool registers_by_token(const struct step *s, enum model_role role)
+{
+	const char *asked = data_get_str(s->m->cr, "spec.workerRegistration");
+	if (!s->m->engine || role == MODEL_FE)
+		return false;
+	return asked ? strcmp(asked, "Token") == 0 : gets_variable(s, role, "ROOST_FE_HTTP_PORT");
+}
+
 static bool spreads(const struct step *s, enum model_role role)
 {
-	const json_t *spec = s->m->part[role].spec, *running = running_spec(s, role);
+	const json_t *spec = s->m->part[role].spec, *running = step_running_spec(s, role);
 	if (role == MODEL_CN || data_get(spec, "affinity.podAntiAffinity") ||
 	    data_get(spec, "topologySpreadConstraints"))
 		return false;
 	_cleanup_json_ json_t *own = render_spread(s->m, role);
-	return !running || image_changes(s, role) ||
+	return !running || step_image_changes(s, role) ||
 	       json_equal(data_get(running, "affinity.podAntiAffinity"), own);
 }
 
 void step_pod_defaults(const struct step *s, enum model_role role, struct model_cluster *m)
 {
 	m->part[role].spread = spreads(s, role);
+	m->part[role].by_token = registers_by_token(s, role);
+	m->part[role].closes_root = m->engine && role == MODEL_FE && step_root_has_password(m) &&
+	                            gets_variable(s, role, "ROOST_OPEN_ROOT");
 }

@@ -97,12 +97,13 @@ static const json_t *password_variable(const json_t *set)
 	return NULL;
 }
 
-/* Adding rootPasswordSecret is no change to pods that already read that Secret. A chart upgrade does this. */
+/* Adding rootPasswordSecret is no change to pods that already read that Secret, or need none. A chart upgrade does this. */
 static bool only_names_password(const struct step *s, enum model_role role, const json_t *live,
                                 const json_t *desired)
 {
 	char made[34];
-	if (!json_equal(password_variable(live), password_variable(desired)))
+	const json_t *has = password_variable(live), *gets = password_variable(desired);
+	if ((has || gets) && !json_equal(has, gets))
 		return false;
 	digests(s, role, desired, "rootPasswordSecret", made);
 	return strncmp(data_text(live, MADE), made, DIGEST) == 0;

@@ -9,6 +9,7 @@
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/change/repair.h"
+#include "operator/plan/everyday/root.h"
 
 enum { VERSION_PARTS = 4, STEP_MS = 2000, ASK_SOON_MS = 1000 };
 
@@ -489,7 +490,7 @@ void step_tell_order(struct step *s)
 
 bool step_shape_set(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
-	if (live && step_level_refuses(s, role)) {
+	if (live && (step_level_refuses(s, role) || step_root_holds(s, role))) {
 		step_only_replicas(s, live, desired);
 		return false;
 	}

@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
+#include "operator/plan/everyday/root.h"
 
 #define NOTE "hibernatedReplicas"
 static const char *const status_key[MODEL_ROLES] = { "starRocksFeStatus", "starRocksBeStatus",
@@ -282,7 +283,7 @@ void step_tls(struct step *s)
 {
 	const json_t *fe = json_object_get(s->world, "fe");
 	const char *error = data_get_str(fe, "error");
-	if (json_is_object(data_get(s->m->cr, "spec.tls")) &&
+	if ((s->m->tls || json_is_object(data_get(s->m->cr, "spec.tls"))) &&
 	    data_get_bool(fe, "tls_refused", false))
 		step_trouble(s, "TlsRefused", "%s", error ? error : "no trusted TLS");
 }
@@ -320,6 +321,9 @@ json_t *step_switch_conditions(struct step *s)
 	autofree char *root = step_root_sql(s);
 	if (root)
 		add(list, "RootSql", "SqlUserRefused", root);
+	autofree char *open = step_root_warning(s);
+	if (open)
+		add(list, "RootWithoutPassword", "NoPassword", open);
 	autofree char *ephemeral = step_ephemeral_data(s);
 	if (ephemeral)
 		add(list, "EphemeralData", "NoPersistentVolume", ephemeral);

@@ -7867,6 +7867,9 @@ spec:
                     minLength: 1
                     maxLength: 253
                     description: Left out, password.
+                  generate:
+                    type: boolean
+                    description: The operator creates the Secret with a random password if it is missing. Needs Roost's engine.
               restore:
                 type: object
                 description: 'Roost: the backup that a new cluster starts from. The cluster rejects clients until it is restored. A cluster
@@ -7891,7 +7894,8 @@ spec:
               workerRegistration:
                 type: string
                 enum: [RootPassword, Token]
-                description: 'Roost: with Token, BEs and CNs of Roost''s engine register with the cluster token and are not given root''s password.'
+                description: 'Roost: with Token, BEs and CNs of Roost''s engine register with the cluster token and are not given root''s password.
+                  That is the default for new pods.'
               sqlUser:
                 type: object
                 description: 'Roost: the operator sends its statements as a database user of its own, which root makes and gives the rights of those
@@ -7916,8 +7920,8 @@ spec:
                 x-kubernetes-validations:
                 - rule: has(self.secretName) || has(self.caSecretName) && !(has(self.allPorts) && self.allPorts)
                   message: secretName is required; without allPorts, caSecretName is enough
-                - rule: '!has(self.issue) || has(self.allPorts) && self.allPorts && !has(self.caSecretName)'
-                  message: issue requires allPorts, and excludes caSecretName
+                - rule: '!has(self.issue) || !has(self.caSecretName)'
+                  message: issue excludes caSecretName
                 properties:
                   issue:
                     type: object
@@ -8004,9 +8008,14 @@ spec:
               observedGeneration: -1
               phase: reconciling
             properties:
+              rootPasswordSecret:
+                type: object
+                description: 'Roost: the Secret with the root password that the operator generated, if the spec names none.'
+                properties:
+                  name: {type: string}
               tls:
                 type: object
-                description: 'Roost: what pods are given for spec.tls.allPorts. The mode goes from allowed over preferred to required.'
+                description: 'Roost: the TLS that pods are given. The mode goes from allowed over preferred to internal or required.'
                 properties:
                   mode: {type: string}
                   secretName: {type: string}

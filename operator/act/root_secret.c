@@ -1,0 +1,85 @@
+/* The Secret with a generated root password. It has no owner, because the catalog's volumes outlive the cluster's resource. */
+#include <string.h>
+
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+#include "operator/act/run_priv.h"
+#include "operator/render/catalog_key.h"
+
+/* 1 or 0. What may not be read counts as missing, so that the refused write names the missing right. */
+static int exists(struct worker *w, const struct kube_ref *ref, struct err *err)
+{
+	_cleanup_json_ json_t *object = NULL;
+	int rc = kube_get(w->kube, ref, &object, err);
+	if (rc != 0 && rc != KUBE_NOT_FOUND && rc != KUBE_FORBIDDEN)
+		return -1;
+	return rc == 0 && !data_get(object, "metadata.deletionTimestamp");
+}
+
+static int has_claim(struct worker *w, const struct model_cluster *m, const char *volume,
+                     struct err *err)
+{
+	autofree char *name = xasprintf("%s-%s-fe-0", volume, m->name);
+	return model_name_ok(volume)
+	               ? exists(w, &(struct kube_ref){ &KUBE_PVC, m->ns, name, NULL }, err)
+	               : 0;
+}
+
+/* Claims without the catalog's key were provisioned in advance, and the key alone outlives deleted claims. */
+static int is_retained(struct worker *w, const struct model_cluster *m, struct err *err)
+{
+	autofree char *key = render_catalog_key_name(m);
+	int found = exists(w, &(struct kube_ref){ &KUBE_SECRET, m->ns, key, NULL }, err);
+	if (found <= 0)
+		return found;
+	found = has_claim(w, m, "fe-meta", err);
+	DATA_EACH(volume, m->part[MODEL_FE].volumes)
+		found = found ? found : has_claim(w, m, data_text(volume, "name"), err);
+	return found;
+}
+
+int act_add_root_secret(struct worker *w, struct record *rec, const struct model_cluster *m,
+                        json_t *world, struct err *err)
+{
+	autofree char *own = model_root_secret(m), *set = xasprintf("StatefulSet/%s-fe", m->name);
+	const json_t *named = data_get(m->cr, "spec.rootPasswordSecret");
+	bool is_new = !json_object_get(json_object_get(world, "objects"), set);
+	bool generated = named ? data_get_bool(named, "generate", false)
+	                       : is_new || data_get(m->cr, "status.rootPasswordSecret");
+	if (!m->engine || !generated || (!is_new && rec->root_secret_generation == m->generation))
+		return 0;
+	const struct kube_ref ref = { &KUBE_SECRET, m->ns, named ? data_text(named, "name") : own,
+		                      NULL };
+	int found = exists(w, &ref, err);
+	int retained = found == 0 && is_new && !named ? is_retained(w, m, err) : 0;
+	if (found < 0 || retained < 0)
+		return -1;
+	rec->root_secret_generation = found ? m->generation : 0;
+	json_object_set_new(world, "retained", json_boolean(retained));
+	json_object_set_new(world, "root_secret_missing", json_boolean(!found));
+	return 0;
+}
+
+void act_new_password(char out[ACT_PASSWORD_SIZE])
+{
+	/* The prefix satisfies enable_validate_password. */
+	static const char prefix[] = "Ro0";
+	memcpy(out, prefix, sizeof(prefix));
+	fd_random_hex(out + strlen(prefix), (ACT_PASSWORD_SIZE - sizeof(prefix)) / 2);
+}
+
+int act_create_root_secret(struct worker *w, const struct kube_ref *ref, const json_t *write,
+                           struct err *err)
+{
+	char password[ACT_PASSWORD_SIZE];
+	act_new_password(password);
+	_cleanup_json_ json_t *secret =
+		json_pack("{s:s, s:s, s:{s:s, s:s}, s:s, s:{s:s}}", "apiVersion", "v1", "kind",
+	                  "Secret", "metadata", "name", ref->name, "namespace", ref->ns, "type",
+	                  "Opaque", "stringData", data_text(write, "key"), password);
+	explicit_bzero(password, sizeof(password));
+	int rc = kube_create(w->kube, ref, secret, NULL, err);
+	if (rc == 0)
+		observe_metric_add(OBSERVE_WRITES_CREATE, 1);
+	return rc == KUBE_EXISTS ? 0 : rc;
+}
