@@ -96,7 +96,7 @@ const struct trino_row *trino_exact_row(const struct trino_call *c);
 #define TRINO_WITHOUT_NULLS(e) "if(duck_list_count($1) = cardinality($1), " e ", NULL)"
 /* Wraps e so that the binder calls bind_trino_warn() for the topic. Earlier releases read the result as e. */
 #define TRINO_DIFFERS(e, topic) "trino_like(" e ", '" topic "')"
-#define TRINO_SHIFT "(CAST($1 AS BIGINT) * bit_shift_left(CAST(1 AS BIGINT), $2))"
+#define TRINO_SHIFT "bit_shift_left(CAST($1 AS BIGINT), $2)"
 
 bool trino_is_called(const struct trino_call *c, const char *names);
 const char *trino_function(struct trino *p, const struct trino_call *c);
