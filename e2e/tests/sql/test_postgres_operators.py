@@ -306,21 +306,17 @@ def test_cached_plans_read_each_literal(standard, default):
         for literal, ids in answers.items():
             for _ in range(4):
                 assert column(standard, f"SELECT id FROM t WHERE {condition} '{literal}'") == ids
-    assert default("SELECT id FROM t WHERE b = 't'") == []
+    with pytest.raises(pymysql.MySQLError, match="Incorrect boolean value"):
+        default("SELECT id FROM t WHERE b = 't'")
 
 
 @pytest.mark.parametrize(("form", "spelling"), [
-    ("5000000 * (12 / 365.0)", "5000000 * 12 / 365.0"), ("n / 365 * i", "i * n / 365"), ("n ^ 2", "power(n, 2)"),
-    ("(1 + f) ^ i", "power(base, i)"), ("n * coalesce(1 + i / 360.0, 1)", "n * dividend / divisor"),
-    ("SELECT daily * 30 FROM (SELECT n / 365 AS daily FROM t) s", "30 * dividend / divisor"),
     ("coalesce(d, 'infinity')", "cast the date to TEXT"),
-    ("i / (12 / 365.0)", "i * 365.0 / 12"), ("(n / 3)::numeric(38, 9) * i", "i * dividend / divisor"),
-    ("power(1 + 0.05 / 12, 360)", "dividend::FLOAT / divisor"), ("pow(1.05, i / 365.0)", "dividend::FLOAT / divisor"),
     ("i # 3", "bitxor(a, b)"), ("i #> a note", "bitxor(a, b)"), (r"s ~ '^\d'", r"'\\d'"), (r"s ~ '#\\d\n'", None),
     ("d > '2026-01-31 10:00:00'", "TIMESTAMP before the literal"), ("d BETWEEN '2026-01-01' AND '2026-01-31 23:59:59'", None),
     ("n / 3 * -1", None), ("i * (i / 100::numeric(9, 2))", None), ("(n / 3)::numeric(18, 2) * i", None), ("power(1.05, i)", None),
     ("n * i / 365.0", None), ("i * (n / 100)", None), ("i * (9 / 3.0)", None), ("round(n / 3, 2) * i", None),
-    ("lag(d, 1, ts) OVER (ORDER BY id)", "the first argument to TIMESTAMP"), ("f / 3 * i", None), ("i ^ 2", None)])
+    ("lag(d, 1, ts) OVER (ORDER BY id)", "the first argument to TIMESTAMP"), ("f / 3 * i", None)])
 def test_warnings(standard, default, form, spelling):
     query = query_of(form)
     for cache in ("false", "true"):
@@ -332,16 +328,47 @@ def test_warnings(standard, default, form, spelling):
     assert default("SHOW WARNINGS") == []
 
 
-def test_writes_and_definitions_warn(standard):
-    query = "SELECT id, 7 * (n / 365) AS x FROM t"
-    for statement in (f"CREATE TABLE w PRIMARY KEY (id) AS {query}", f"INSERT INTO w {query}", "INSERT INTO w VALUES (4, 1 / 3.0 * 3)",
-                      "UPDATE w SET x = x / 3 * 2 WHERE id = 1", f"CREATE VIEW warned AS {query}",
-                      f"CREATE MATERIALIZED VIEW warned_too REFRESH DEFERRED MANUAL AS {query}",
-                      "CREATE TABLE wg (n NUMERIC, x NUMERIC AS n / 3 * 2)"):
-        standard(statement)
-        assert sum("multiply first" in row[2] for row in standard("SHOW WARNINGS")) == 1, statement
-    standard("SELECT * FROM warned")
+@pytest.mark.parametrize(("form", "value"), [
+    ("5000000 * (12 / 365.0)", "164383.561644"), ("5000000 / (12 / 365.0)", "152083333.333333"),
+    ("5000000 * coalesce(1 + 12 / 365.0, 1)", "5164383.561644"), ("5000000 * (12 / 365.0) * (1 / 3.0)", "54794.520547945205"),
+    ("5000000 * (1.0 / 3)::numeric(38, 9)", "1666666.665000000"), ("5000000 * round(1 / 3.0, 2)", "1650000.00"),
+    ("(100000 * (1 + 0.05 / 12) ^ 360)::numeric(18, 2)", "446774.43"), ("(-2 ^ 2 * 3)::int", "12"),
+    ("5000000 * (SELECT 12 / 365.0)", "164383.561644")])
+def test_a_quotient_is_not_rounded_before_it_is_scaled(standard, form, value):
+    for _ in range(4):
+        assert [str(v) for (v,) in standard(f"SELECT {form} FROM t WHERE id = 1")] == [value]
     assert standard("SHOW WARNINGS") == []
+
+
+def test_a_quotient_that_is_already_rounded_cannot_be_scaled(standard):
+    for query in ("SELECT share * 30 FROM (SELECT {} / 365.0 AS share FROM t) s", "SELECT 30 * ({0} / 365.0) FROM t GROUP BY {0} / 365.0"):
+        with pytest.raises(pymysql.MySQLError, match="has only 6 decimal places"):
+            standard(query.format("id"))
+        assert standard(query.format("id::NUMERIC"))
+    assert standard("SELECT round(id / 3.0, 2) FROM t WHERE id = 1 GROUP BY id / 3.0 ORDER BY round(id / 3.0, 1)")[0][0] * 100 == 33
+
+
+def test_writes_and_definitions_follow_the_mode(engine, standard, default):
+    value = "(5000000 * (12 * id / 365.0) + 2 ^ 3 + log(100) + week(DATE '2027-01-03'))::NUMERIC(18, 2)"
+    query = f"SELECT id, {value} AS x FROM t WHERE id = 1"
+    for statement in (f"CREATE TABLE w AS {query}", f"CREATE VIEW wv AS {query}", f"CREATE TABLE wg (id INT, x NUMERIC(18, 2) AS {value})",
+                      f"SUBMIT TASK wt AS CREATE TABLE wt AS {query}"):
+        standard(statement)
+    default("INSERT INTO wg (id) VALUES (1)")
+    engine.wait("the task has run", lambda: default("SHOW TABLES LIKE 'wt'") and default("SELECT * FROM wt"))
+    for name in ("w", "wv", "wg", "wt"):
+        assert str(default(f"SELECT x FROM {name}")[0][0]) == "164446.56", name
+
+
+def test_a_failed_cast_is_an_error_for_the_rows_that_the_query_reads(standard, default):
+    rows = "FROM (VALUES (1, '1,234.50'), (2, '12.50')) v(k, fee)"
+    standard(f"CREATE VIEW fees AS SELECT sum(fee::NUMERIC) {rows}")
+    for run, query in (standard, f"SELECT sum(CAST(fee AS NUMERIC)) {rows}"), (default, "SELECT * FROM fees"):
+        with pytest.raises(pymysql.MySQLError, match="Incorrect decimal"):
+            run(query)
+    for query in (f"SELECT sum(TRY_CAST(fee AS NUMERIC)) {rows}", f"SELECT sum(TRY(fee::NUMERIC)) {rows}",
+                  f"SELECT fee::NUMERIC {rows} WHERE fee::NUMERIC > 0 AND k = 2"):
+        assert standard(query)[0][0] == 12.5
 
 
 def test_definitions_keep_the_mode_in_dumps_and_after_a_restart(engine):
@@ -371,4 +398,5 @@ def test_definitions_keep_the_mode_in_dumps_and_after_a_restart(engine):
     for source in ("g WHERE hit", "v", "m", "t WHERE is_hit(b, s)"):
         assert run(f"SELECT id FROM {source}") == ((1,),), source
     assert run("SELECT id FROM p", user="clerk") == ((1,),)
-    assert run(f"SELECT id FROM t WHERE {condition}") == ()
+    with pytest.raises(pymysql.MySQLError, match="Incorrect boolean value"):
+        run(f"SELECT id FROM t WHERE {condition}")

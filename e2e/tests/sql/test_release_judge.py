@@ -83,6 +83,9 @@ CORRECTIONS = {
     "floor(integer) divided by a decimal is not NULL": ((V1,), lambda d: d.has("floor") and None in d.old.values and d.is_as_exact()),
     "round() of 38 digits has the places that it is given":
         ((V1,), lambda d: {"round", "total"} <= d.formula.traits and d.new.scale > d.old.scale and d.has_more_places()),
+    "round() of a quotient rounds once":
+        ((V1, V2, PREVIOUS_RELEASE), lambda d: {"round", "quotient"} <= d.formula.traits and d.old.kind == d.new.kind and
+         d.old.scale == d.new.scale and d.is_as_exact()),
     "a common type drops no digits": ((V1,), lambda d: d.has("merge") and d.has_more_places()),
 }
 # No corrections: 0.1, 0.2 and 0.3.0 each give a product that a quotient's places widen another scale, so none matches them all.

@@ -121,7 +121,7 @@ def test_errors(standard, statement, message):
 
 def test_older_definitions_may_use_dates_as_numbers(standard, default):
     default("CREATE TABLE days (day DATE, n BIGINT AS day + 0)")
-    default("CREATE VIEW numbers AS SELECT n, day + 1 AS m FROM days")
+    default("CREATE VIEW numbers AS SELECT n, day + 0 + 1 AS m FROM days")
     standard("SET sql_mode = 'STANDARD_SQL,ERROR_IF_OVERFLOW'")
     standard("INSERT INTO days VALUES ('2026-01-20')")
     standard("ALTER TABLE days ADD COLUMN note TEXT AFTER day")
@@ -132,8 +132,25 @@ def test_older_definitions_may_use_dates_as_numbers(standard, default):
 
 def test_booleans_as_words(standard):
     words = "unnest([' true ', 'ON', 'off ', 'no', 'only', NULL]) AS u(word)"
-    assert set(standard(f"SELECT word, word::boolean::char(5) FROM t, {words}")) == {
+    assert set(standard(f"SELECT word, TRY(word::boolean)::char(5) FROM t, {words}")) == {
         (" true ", "true"), ("ON", "true"), ("off ", "false"), ("no", "false"), ("only", None), (None, None)}
+    with pytest.raises(pymysql.MySQLError, match="Incorrect boolean value: 'only'"):
+        standard(f"SELECT word::boolean FROM t, {words}")
+
+
+@pytest.mark.parametrize(("e", "words"), [
+    ("DATE '2026-02-03' - DATE '2026-01-20'", "datediff"), ("curdate() - 30", "INTERVAL"), ("1 + now()", "INTERVAL"),
+    ("curdate() - '2026-01-20'", "datediff"), ("date_format(now(), 'YYYY-MM')", "no specifier")])
+def test_date_expressions_of_other_dialects_are_rejected_in_the_default_mode(default, e, words):
+    with pytest.raises(pymysql.MySQLError, match=words):
+        default(f"SELECT {e}")
+
+
+def test_round_of_a_quotient_rounds_once(default):
+    rows = "FROM (VALUES (1234564.96, 10000000.00)) v(a, b)"
+    got = default(f"SELECT round(a / b, 6), round(CAST(a AS DECIMAL(50, 2)) / b, 6), round(1.00 / 3, 12) {rows}")
+    assert list(map(str, got[0])) == ["0.123456", "0.123456", "0.333333333333"]
+    assert str(default("SELECT round(avg(a), 10) FROM (VALUES (1.00), (0), (0)) v(a)")[0][0]) == "0.3333333333"
 
 
 def test_an_invalid_date_does_not_move_to_another_year(default):

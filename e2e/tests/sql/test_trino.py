@@ -62,7 +62,7 @@ def test_the_rows_are_trinos(engine, line):
 
 
 def differing(cursor, query, group, answers):
-    """Where Trino fails, both NULL and an error agree with it."""
+    """Where Trino fails, only an error agrees with it."""
     try:
         cursor.execute(query(group))
     except pymysql.MySQLError:
@@ -70,7 +70,7 @@ def differing(cursor, query, group, answers):
             return {text for case in group for text in differing(cursor, query, [case], answers)}
         return {group[0].text} if answers[group[0].text] else set()
     found = [case for case, got in zip(group, cursor.fetchone(), strict=True)
-             if not trino_cases.is_same(got, (answers[case.text] or [[None]])[0][0])]
+             if answers[case.text] is None or not trino_cases.is_same(got, (answers[case.text] or [[None]])[0][0])]
     for case in found:
         if case.text in WARNED:
             cursor.execute(query([case]))
@@ -108,12 +108,12 @@ def test_casts_of_a_partition_column_prune(engine):
 def test_date_parse_prunes_partitions_of_str2date(engine):
     engine.sql("CREATE TABLE d.parsed (p VARCHAR(20) NOT NULL) PARTITION BY str2date(p, '%Y-%m-%d') PROPERTIES ('replication_num' = '1')")
     engine.sql("INSERT INTO d.parsed VALUES ('2026-10-01'), ('2026-11-01'), ('2026-11-01 x'), ('26-12-01'), ('2026-12-02')")
-    # For date_parse, the third is NULL and the fourth is in the year 26.
+    # For date_parse, the third is an error and the fourth is in the year 26.
     for condition, partitions, rows in (("{} = DATE '2026-11-01'", 2, ["2026-11-01"]),
                                         ("{} < TIMESTAMP '2026-11-01 00:00:00'", 2, ["2026-10-01", "26-12-01"]),
                                         ("date({}) > DATE '2026-10-31' + INTERVAL '1' DAY", 2, ["2026-12-02"])):
         query = "SELECT p FROM d.parsed WHERE " + condition.format("date_parse(p, '%Y-%m-%d')")
-        assert sorted(p for (p,) in engine.sql(query, **TRINO)) == rows
+        assert sorted(p for (p,) in engine.sql(query + " AND length(p) <= 10", **TRINO)) == rows
         assert f"partitions={partitions}/4" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
 
 
@@ -208,12 +208,12 @@ def test_the_scan_computes_reals_and_they_overflow_to_infinity(engine):
     engine.sql("CREATE TABLE d.reals (k INT, n BIGINT, amount DECIMAL(18, 2), r FLOAT) PROPERTIES ('replication_num' = '1')")
     engine.sql("INSERT INTO d.reals SELECT g % 3, g * 99991, g * 1234.57, g * 0.1 FROM TABLE(generate_series(0, 2999)) t(g)")
     in_scan = {"init_command": "SET sql_dialect = 'trino', roost_scan_aggregation_rows = 1"}
-    for e in ("r * k - 0.5", "amount * (1 - r)", "n / r", "r / 100"):
+    for e in ("r * k - 0.5", "amount * (1 - r)", "TRY(n / r)", "r / 100"):
         query = f"SELECT k, CAST(max({e}) AS double), CAST(min({e}) AS double) FROM d.reals GROUP BY k ORDER BY k"
         assert "the scan aggregated" in str(engine.sql(f"EXPLAIN ANALYZE {query}", **in_scan)), e
         assert engine.sql(query, **in_scan) == engine.sql(query, **TRINO)
     for options in (in_scan, TRINO):
-        assert engine.sql("SELECT CAST(max(r * REAL '3e38') AS varchar), max(r / 0) FROM d.reals", **options) == (("Infinity", None),)
+        assert engine.sql("SELECT CAST(max(r * REAL '3e38') AS varchar), max(TRY(r / 0)) FROM d.reals", **options) == (("Infinity", None),)
 
 
 def test_a_materialized_view_with_an_untranslated_pattern_serves_queries(engine):
@@ -254,16 +254,45 @@ def test_only_expressions_that_can_differ_warn_and_cached_plans_repeat_that(engi
             assert bool(connection.show_warnings()) == warns, text
 
 
-def test_a_zone_in_a_text_is_converted_to_the_sessions(engine):
+def test_a_field_is_that_of_the_zone_in_a_text(engine):
     assert engine.sql("SELECT hour(CAST(s AS timestamp with time zone)), hour(CAST(s AS timestamp)), "
                       "hour(parse_datetime(s, 'yyyy-MM-dd HH:mm ZZ')) FROM (VALUES '2026-07-01 03:00 -05:00') t(s)",
-                      init_command="SET sql_dialect = 'trino', time_zone = 'Europe/Berlin'") == ((10, 3, 10),)
+                      init_command="SET sql_dialect = 'trino', time_zone = 'Europe/Berlin'") == ((3, 3, 3),)
 
 
-def test_a_failed_cast_can_be_an_error_outside_try(engine):
-    options = {"init_command": "SET sql_dialect = 'trino', sql_mode = 'ALLOW_THROW_EXCEPTION'"}
+@pytest.mark.parametrize(("e", "value"), [
+    ("{} >= TIMESTAMP '2026-02-28 18:00:00 America/New_York'", 1), ("{} > TIMESTAMP '2026-03-01 00:00:00'", 0), ("hour({})", 18),
+    ("CAST({} AS date) = DATE '2026-02-28'", 1), ("to_unixtime({})", 1772319600), ("hour({} AT TIME ZONE 'Asia/Tokyo')", 8),
+    ("to_unixtime(date_trunc('day', {}))", 1772254800), ("hour({} + INTERVAL '1' MONTH)", 18), ("hour({} + INTERVAL '30' DAY)", 19),
+    ("hour(date_add('day', 30, {}))", 18), ("hour(from_unixtime(to_unixtime(t), 'UTC'))", 23)])
+def test_a_value_at_a_time_zone_keeps_its_instant(engine, e, value):
+    query = "SELECT " + e.format("(t AT TIME ZONE 'America/New_York')") + " FROM (VALUES TIMESTAMP '2026-03-01 00:00:00') v(t)"
+    assert engine.sql(query, init_command="SET sql_dialect = 'trino', time_zone = 'Europe/Berlin'") == ((value,),)
+
+
+@pytest.mark.parametrize("dialect", [TRINO, ATHENA], ids=["trino", "athena"])
+def test_invalid_input_fails_for_the_rows_that_the_query_reads(engine, dialect):
+    rows = "FROM (VALUES (0, '1,234.50'), (2, '12')) t(n, s)"
+    with engine.connect(**dialect) as connection, connection.cursor() as cursor:
+        for e in ("CAST(s AS decimal(18, 2))", "CAST(s AS bigint)", "4 / n", "4 % n", "ARRAY[5, 6][n]", "ARRAY[5, 6][n - 1]",
+                  "map(ARRAY[2], ARRAY[1])[n]", "CAST(300 - n * 100 AS tinyint)", "day(date_parse(s, '%d'))"):
+            with pytest.raises(pymysql.MySQLError, match="Incorrect"):
+                cursor.execute(f"SELECT sum({e}) {rows}")
+            cursor.execute(f"SELECT count(TRY({e})) {rows} UNION ALL SELECT count(*) {rows} WHERE {e} >= 0 AND n = 2")
+            assert cursor.fetchall() == ((1,), (1,)), e
+        cursor.execute(f"SELECT sum(n) / count(n), ARRAY[NULL, 1][1] {rows} WHERE n > 2")
+        assert cursor.fetchall() == ((None, None),)
+
+
+def test_date_add_tells_a_month_from_thirty_days(engine):
+    query = "SELECT day(date_add('month', 1, d)), day(date_add('day', 30, d)) FROM (VALUES DATE '2026-02-05', DATE '2026-02-06') t(d)"
+    assert sorted(engine.sql(query, **TRINO)) == [(5, 7), (6, 8)]
+
+
+@pytest.mark.parametrize("options", [TRINO, {"init_command": "SET sql_dialect = 'trino', sql_mode = 'ALLOW_THROW_EXCEPTION'"}])
+def test_a_failed_cast_is_an_error_outside_try(engine, options):
     for call in ("CAST(s AS date)", "CAST(s AS timestamp)", "CAST(s AS double)", "date_parse(s, '%Y')"):
-        with pytest.raises(pymysql.MySQLError, match="Incorrect .* value: '01/02/26'"):
+        with pytest.raises(pymysql.MySQLError, match="Incorrect .* value.*: '01/02/26'"):
             engine.sql(f"SELECT {call} FROM (VALUES '01/02/26') t(s)", **options)
     assert engine.sql("SELECT TRY_CAST(s AS date) FROM (VALUES '01/02/26') t(s)", **options) == ((None,),)
 
@@ -294,7 +323,7 @@ def test_statements_around_queries_and_parameters_of_drivers(engine):
 @pytest.mark.parametrize(("query", "words"), [
     ("SELECT 1,\n  wilson_interval_lower(1, 2, 3)", "line 2, column 2.*function wilson_interval_lower of 3"),
     ("SELECT " + "(" * 900 + "1" + ")" * 900, "so deep"), ("SELECT " + "array_distinct(" * 40 + "x" + ")" * 40, "so long"),
-    ("SELECT 'open", "column 7")], ids=range(4))
+    ("SELECT 'open", "column 7"), ("SELECT t FROM (SELECT now() AT TIME ZONE 'Asia/Tokyo' t)", "in another time zone")], ids=range(5))
 def test_refusals(engine, query, words):
     with pytest.raises(pymysql.MySQLError, match=words):
         engine.sql(query, **TRINO)

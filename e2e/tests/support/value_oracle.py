@@ -73,6 +73,7 @@ class Expr:
     type: Type
     values: tuple[Any, ...]
     column: bool = False
+    exact: tuple[Any, ...] = ()  # of a quotient or an average: its values before rounding
 
     @functools.cached_property
     def fails(self) -> bool:
@@ -200,7 +201,9 @@ def arithmetic(op: str, left: Expr, right: Expr) -> Expr:
             return Fraction(whole) if abs(whole) < 2**63 else None
         return checked(x - whole * y, t) if op == "%" else checked(rounded(x / y, t.scale), t)
 
-    return apply(f"({{0}} {op} {{1}})", t, compute, left, right)
+    e = apply(f"({{0}} {op} {{1}})", t, compute, left, right)
+    exact = apply("", t, lambda x, y: x / y if y else None, left, right).values if op == "/" else ()
+    return dataclasses.replace(e, exact=exact)
 
 
 def rounding(name: str, e: Expr, places: int | None) -> Expr:
@@ -210,7 +213,13 @@ def rounding(name: str, e: Expr, places: int | None) -> Expr:
     t = computed(NARROW, max(places or 0, 0), a.needs + 1, a)
     if places is None:
         t = dataclasses.replace(t, precision=t.precision if a.wide or t.wide else a.digits + (a.scale > 0), unrounded=0)
-    return apply(f"{name}({{0}}{'' if places is None else f', {places}'})", t, lambda x: checked(rounded(x, places or 0, name), t), e)
+    form = f"{name}({{0}}{'' if places is None else f', {places}'})"
+    result = apply(form, t, lambda x: checked(rounded(x, places or 0, name), t), e)
+    if name != "round" or not e.exact or (places or 0) != t.scale:
+        return result
+    if [v is None for v in e.values] != [v is None for v in e.exact]:  # the quotient overflows only with its usual places
+        raise UndefinedError
+    return dataclasses.replace(result, values=tuple(None if v is None else checked(rounded(v, t.scale), t) for v in e.exact))
 
 
 def convert(value: Any, source: Type, target: Type) -> Any:
@@ -292,4 +301,8 @@ def aggregate(name: str, e: Expr, groups: Sequence[Sequence[int]]) -> Expr:
             raise UndefinedError
         return sum(values) if name == "sum" else checked(rounded(sum(values) / len(values), t.scale), t)
 
-    return Expr(f"{name}({{0}})", (e,), t, tuple(map(compute, groups)))
+    def mean(rows: Sequence[int]) -> Any:
+        values = [rounded(e.values[i], total.scale) for i in rows if e.values[i] is not None]
+        return sum(values) / len(values) if values else None
+
+    return Expr(f"{name}({{0}})", (e,), t, tuple(map(compute, groups)), exact=tuple(map(mean, groups)) if name == "avg" else ())

@@ -160,7 +160,7 @@ static bool is_associative(const struct term *terms, size_t n)
 /* standard: the binder applies the rules of STANDARD_SQL to the operands. */
 static json_t *combine(const char *op, json_t *a, json_t *b, bool standard)
 {
-	json_t *e = ast_new_operator(op, a, b);
+	json_t *e = strcmp(op, "pow") == 0 ? ast_new_call2(op, a, b) : ast_new_operator(op, a, b);
 	if (standard && strcmp(op, "//") != 0 && *op != '%')
 		json_object_set_new(e, "standard", json_true());
 	return e;
@@ -183,11 +183,10 @@ static json_t *binary(struct qp *p, enum level above);
 static json_t *chain(struct qp *p, json_t *first, enum level level)
 {
 	enum { BALANCED_HEIGHT = 14 };
-	const bool warns = level == PRODUCT || level == BIT_XOR;
-	const bool standard =
-		(level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
-		(level == SUM && p->options->modes & SQL_MODE_DATES_NEED_INTERVALS) ||
-		(qp_is_standard(p) && (level == SUM || (warns && !p->options->stored)));
+	const bool powers = level == BIT_XOR && qp_is_standard(p);
+	const bool standard = (level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
+	                      (level == SUM && p->options->modes & SQL_MODE_DATES_NEED_INTERVALS) ||
+	                      (qp_is_standard(p) && (level == SUM || level == PRODUCT || powers));
 	VEC(struct term) terms = { 0 };
 	vec_push(&terms, (struct term){ "", first });
 	while (peek_level(p) == level) {
@@ -196,7 +195,7 @@ static json_t *chain(struct qp *p, json_t *first, enum level level)
 		if (level == WRAPPED && qp_is(qp_peek(p, 2), "||"))
 			qp_spell(p, p->t, qp_peek(p, 4), " || ");
 		const char *function = accept_binary(p).function;
-		const struct term next = { function, binary(p, level) };
+		const struct term next = { powers ? "pow" : function, binary(p, level) };
 		vec_push(&terms, next);
 	}
 	bool balance = terms.n > CHAIN_MAX && is_associative(terms.v, terms.n);

@@ -59,11 +59,14 @@ static void check_form(struct qp *p, const char *name, const json_t *call)
 void qp_standard_call(struct qp *p, json_t *call, bool marked)
 {
 	const char *name = ast_str(call, "function_name");
-	if (p->rc == 0 && qp_is_standard(p) && !p->options->stored) {
+	const bool standard = p->rc == 0 && qp_is_standard(p);
+	if (standard && !p->options->stored)
 		check_form(p, name, call);
-		if (is_one_of(name, "POW POWER")) /* for the warning about a quotient */
-			json_object_set_new(call, "standard", json_true());
-	}
+	if (standard && is_one_of(name, "POW POWER")) /* for bind/typed_quotient.h */
+		json_object_set_new(call, "standard", json_true());
+	if (standard && !marked && ast_arg_count(call) == 1 && is_one_of(name, "LOG WEEK"))
+		json_object_set_new(call, "function_name",
+		                    json_string(is_one_of(name, "LOG") ? "log10" : "weekofyear"));
 	if (!marked)
 		return;
 	const struct plan_standard_call *c = plan_standard_call(str_of(name));

@@ -111,5 +111,8 @@ json_t *qp_cast(json_t *e, json_t *type)
 json_t *qp_explicit_cast(struct qp *p, json_t *e)
 {
 	const struct sql_token *first = p->t;
-	return qp_cast(e, qp_locate(p, qp_type(p), first));
+	json_t *t = qp_type(p);
+	if (qp_is_standard(p)) /* Stored text marks only the types whose values differ. */
+		json_object_set_new(t, "standard", json_true());
+	return qp_cast(e, qp_locate(p, t, first));
 }

@@ -13,12 +13,33 @@ static bool is_number(const char *e)
 	return isdigit((unsigned char)*e) && !strchr(e, ' ');
 }
 
+const char *trino_checked(struct trino *p, const char *operand, const char *class, const char *name,
+                          const char *operation)
+{
+	return p->tries ? operation
+	                : trino_text(p, "trino_if(%s, '%s', '%s', %s)", operand, class, name,
+	                             operation);
+}
+
+/* In StarRocks a negative subscript counts from the end. */
+static const char *subscript(struct trino *p, const char *e, const char *index)
+{
+	if (is_number(index) || *index == '\'')
+		return trino_checked(p, "0", "subscript", "subscript",
+		                     trino_text(p, "%s[%s]", e, index));
+	const char *element = trino_text(p, "%s[%s]", e, index);
+	return trino_text(p, "trino_if(%s, 'array', %s, %s)", e,
+	                  trino_checked(p, "0", "subscript", "subscript",
+	                                trino_text(p, "%s[greatest(%s, 0)]", e, index)),
+	                  trino_checked(p, "0", "subscript", "subscript", element));
+}
+
 static const char *postfix(struct trino *p)
 {
 	for (const char *e = trino_primary(p);;) {
 		size_t at = p->t.at;
 		if (trino_accept(p, "[")) {
-			e = trino_text(p, "%s[%s]", e, trino_expression(p));
+			e = subscript(p, e, trino_expression(p));
 			trino_expect(p, "]");
 		} else if (trino_accept(p, ".")) {
 			e = trino_text(p,
@@ -39,12 +60,24 @@ static const char *with_sign(struct trino *p)
 	return *sign ? trino_text(p, "(%s%s)", sign, trino_deeper(p, with_sign)) : postfix(p);
 }
 
+static bool is_nonzero_literal(const struct trino *p)
+{
+	const struct str text = p->t.text;
+	for (size_t i = 0; p->t.kind == SQL_TOK_NUMBER && i < text.len && !strchr("eE", text.p[i]);
+	     i++)
+		if (text.p[i] >= '1' && text.p[i] <= '9')
+			return true;
+	return false;
+}
+
 static const char *product(struct trino *p)
 {
 	const char *e = with_sign(p);
 	while (trino_is(p->t, "* / %")) {
 		size_t at = p->t.at;
-		const char *op = trino_take(p), *right = with_sign(p);
+		const char *op = trino_take(p);
+		const bool is_nonzero = is_nonzero_literal(p);
+		const char *right = with_sign(p);
 		if (*op == '/')
 			trino_translated(p, at, "/ of whole numbers and decimals");
 		if (*op == '*' && (is_interval(e) || is_interval(right)))
@@ -52,16 +85,21 @@ static const char *product(struct trino *p)
 		else
 			e = *op == '/' ? trino_text(p, "trino_divide(%s, %s)", e, right)
 			               : trino_text(p, "%s %s %s", e, op, right);
+		if (*op != '*' && !is_nonzero)
+			e = trino_checked(p, "0", "divides", "divisor", e);
 	}
 	return e;
+}
+
+static bool has_months(const char *interval)
+{
+	return strcasestr(interval, "duck_to_months(") || strcasestr(interval, "duck_to_years(");
 }
 
 /* An interval of days or less has milliseconds. */
 static int digits_after_adding(const char *interval, int digits)
 {
-	const bool of_months =
-		strcasestr(interval, "duck_to_months(") || strcasestr(interval, "duck_to_years(");
-	return of_months || digits > TRINO_USUAL_DIGITS ? digits : TRINO_USUAL_DIGITS;
+	return has_months(interval) || digits > TRINO_USUAL_DIGITS ? digits : TRINO_USUAL_DIGITS;
 }
 
 static const char *sum(struct trino *p)
@@ -70,8 +108,19 @@ static const char *sum(struct trino *p)
 	while (trino_is(p->t, "+ -")) {
 		const int digits = e == p->timestamp.text ? p->timestamp.digits : -1;
 		const char *op = trino_take(p), *right = product(p);
-		if (is_interval(e) || is_interval(right) ||
-		    (*op == '-' && !is_number(e) && !is_number(right)))
+		const char *zoned =
+			is_interval(right)
+				? trino_zoned_sum(p, e, *op == '+' ? "trino_plus" : "trino_minus",
+		                                  right, has_months(right))
+				: NULL;
+		if (*op == '-' && !zoned && !is_interval(right)) {
+			e = trino_instant(p, e);
+			right = trino_instant(p, right);
+		}
+		if (zoned)
+			e = zoned;
+		else if (is_interval(e) || is_interval(right) ||
+		         (*op == '-' && !is_number(e) && !is_number(right)))
 			e = trino_text(p, "trino_%s(%s, %s)", *op == '+' ? "plus" : "minus", e,
 			               right);
 		else
@@ -108,12 +157,14 @@ static const char *predicate(struct trino *p)
 	if (*(op = trino_option(p, "=|<>|!=|<|<=|>|>=|IS DISTINCT FROM|IS NOT DISTINCT FROM"))) {
 		const char *some =
 			trino_is(trino_peek(p), "(") ? trino_option(p, "ALL|ANY|SOME") : "";
-		return trino_text(p, "%s%s%s %s", e, op, some, trino_value(p));
+		return trino_text(p, "%s%s%s %s", trino_instant(p, e), op, some,
+		                  trino_instant(p, trino_value(p)));
 	}
 	if (*(op = trino_option(p, "BETWEEN|NOT BETWEEN"))) {
-		const char *low = trino_value(p);
+		const char *low = trino_instant(p, trino_value(p));
 		trino_expect(p, "AND");
-		return trino_text(p, "%s%s %s AND %s", e, op, low, trino_value(p));
+		return trino_text(p, "%s%s %s AND %s", trino_instant(p, e), op, low,
+		                  trino_instant(p, trino_value(p)));
 	}
 	if (*(op = trino_option(p, "IN|NOT IN"))) {
 		trino_expect(p, "(");
@@ -133,7 +184,7 @@ static const char *predicate(struct trino *p)
 		                                 : e;
 	}
 	op = trino_option(p, "IS NULL|IS NOT NULL");
-	return *op ? trino_text(p, "%s%s", e, op) : e;
+	return *op ? trino_text(p, "%s%s", trino_instant(p, e), op) : e;
 }
 
 static const char *logic(struct trino *p)

@@ -279,6 +279,26 @@ static const struct trino_row guards[] = {
 	  "NOT regexp_matches(lower($1), concat('^[-+]?[', "
 	  "left('0123456789abcdefghijklmnopqrstuvwxyz', $2), ']+$'))" },
 	{ "from_hex", 1, "length($1) % 2 = 1" },
+	{ "split", 2, "trino_if($2, 'text', ($2) = '', false)" },
+	{ "split_part", 3, "($3) < 1" },
+	{ "lpad,rpad", 3, "trino_if($3, 'text', ($3) = '', false)" },
+	{ 0 },
+};
+
+/* Trino's result of these is NULL only if an argument is. The text gives the value that the error shows, or NULL for no error. */
+static const struct trino_row partial_functions[] = {
+	{ "from_iso8601_date,from_iso8601_timestamp,from_iso8601_timestamp_nanos,from_iso8601_"
+	  "timestamp on its clock,json_parse,from_hex,"
+	  "from_base64,url_decode",
+	  1, "$1" },
+	{ "date_parse,parse_datetime,parse_datetime on its "
+	  "clock,to_date,to_timestamp,from_base,bit_count,hamming_distance",
+	  2, "if($n, NULL, $1)" },
+	{ "mod,ngrams,trim_array,split,at_timezone,with_timezone,from_unixtime,to_base", 2,
+	  "if($n, NULL, $2)" },
+	{ "sequence,slice,split,lpad,rpad,split_to_map", 3, "if($n, NULL, $3)" },
+	{ "repeat", 2, "$2" },
+	{ "split_part", 3, "if(($3) < 1, $3, NULL)" },
 	{ 0 },
 };
 
@@ -360,8 +380,10 @@ static const char *special(struct trino *p, const struct trino_call *c)
 		return trino_text(p, "replace(%s, ' ', 'T')", trino_as_text(p, c->args[0]));
 	}
 	/* StarRocks takes yyyy-MM-dd for a format. */
-	if (str_caseeqs(name, "date_format") && c->n == 2 &&
-	    (*c->args[1] != '\'' || !strchr(c->args[1], '%')))
+	if (str_caseeqs(name, "date_format") && c->n == 2 && *c->args[1] == '\'' &&
+	    !strchr(c->args[1], '%'))
+		return trino_text(p, "if((%s) IS NULL, NULL, %s)", c->args[0], c->args[1]);
+	if (str_caseeqs(name, "date_format") && c->n == 2 && *c->args[1] != '\'')
 		return TRINO_CALL(p, c->at, "date_format without %", c->args[0], c->args[1]);
 	if (str_caseeqs(name, "json_format") && c->n == 1 && c->args[0] == p->json.text)
 		return formatted_cast(p, c);
@@ -385,7 +407,11 @@ const char *trino_listed_function(struct trino *p, const struct trino_call *c)
 		trino_translated(p, c->at, c->name);
 	const char *text = r ? r->becomes : c->name;
 	text = strchr(text, '(') ? text : trino_text(p, GROUPED("%s", "$*"), text);
-	return fill(p, guard ? trino_text(p, "if(%s, NULL, %s)", guard->becomes, text) : text, c);
+	text = fill(p, guard ? trino_text(p, "if(%s, NULL, %s)", guard->becomes, text) : text, c);
+	const struct trino_row *partial = trino_find_row(partial_functions, c);
+	return partial ? trino_checked(p, fill(p, partial->becomes, c), "fails",
+	                               trino_text(p, "%s argument", c->name), text)
+	               : text;
 }
 
 /* Returns the number of fractional digits in Trino's result, or -1 if it is unknown or the result is not a timestamp. */
@@ -409,7 +435,8 @@ static int digits_of_result(const struct trino *p, const struct trino_call *c)
 const char *trino_function(struct trino *p, const struct trino_call *c)
 {
 	const int digits = digits_of_result(p, c);
-	const char *text = special(p, c);
+	const char *text = trino_zoned_call(p, c);
+	text = text ? text : special(p, c);
 	text = text ? text : trino_listed_function(p, c);
 	return digits < 0 ? text : trino_with_digits(p, text, digits);
 }

@@ -134,6 +134,8 @@ static const struct trino_row rows[] = {
 	{ "parse_datetime", 2, "trino_parse_datetime($1, $2, current_timezone())" },
 	{ "from_iso8601_date", 1, "CAST(trino_iso_date($1) AS DATE)" },
 	{ "from_iso8601_timestamp", 1, "trino_iso_timestamp($1, current_timezone(), 1000)" },
+	{ "from_iso8601_timestamp on its clock", 1, "trino_iso_timestamp($1, '', 1000)" },
+	{ "parse_datetime on its clock", 2, "trino_parse_datetime($1, $2, '')" },
 	{ "from_iso8601_timestamp_nanos", 1, "trino_iso_timestamp($1, current_timezone(), 1)" },
 	{ "json_extract", 2, TRINO_JSON_PARSE(FOUND) },
 	{ "json_extract_scalar", 2, "trino_json_scalar(trino_document($1), $2)" },

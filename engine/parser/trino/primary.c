@@ -128,6 +128,7 @@ static const char *parenthesis(struct trino *p)
 		return trino_closed(
 			p, trino_text(p, "%s, %s", first, trino_list(p, trino_expression)));
 	const char *e = trino_closed(p, first);
+	trino_zoned_as(p, first, e);
 	return first == p->timestamp.text ? trino_with_digits(p, e, p->timestamp.digits) : e;
 }
 

@@ -185,6 +185,7 @@ int trino_translate(struct str sql, const struct trino_options *options, struct 
 		(void)trino_unexpected(&p, "the end");
 	if (out->overflow)
 		(void)trino_missing(&p, 0, "so long a statement");
+	trino_zoned_finish(&p);
 	for (size_t i = 0; i < p.texts.n; i++)
 		free(p.texts.v[i]);
 	vec_free(&p.texts);

@@ -5,6 +5,16 @@
 #include "engine/parser/trino/trino.h"
 #include "lib/base/vec.h"
 
+/* A timestamp with a time zone (zoned.c). */
+struct trino_zoned {
+	const char *text;    /* Its translation so far, which the address identifies. */
+	const char *instant; /* Its time in the session's zone. */
+	const char *clock;   /* Its time in its own zone. */
+	const char *zone;    /* NULL if it is part of a string. */
+	size_t at;
+	bool awaits_reader; /* It is an error unless an operation chooses one of the two times. */
+};
+
 struct trino {
 	struct str sql;
 	struct sql_token t; /* SQL_TOK_QUOTED: "name" or `name` */
@@ -23,6 +33,7 @@ struct trino {
 	struct { /* the latest cast to JSON */
 		const char *text, *operand;
 	} json;
+	VEC(struct trino_zoned) zoned;
 	bool athena;
 	const struct trino_notes *notes;
 	struct err *err;
@@ -102,6 +113,24 @@ bool trino_is_called(const struct trino_call *c, const char *names);
 const char *trino_function(struct trino *p, const struct trino_call *c);
 /* Translates a call by the translation tables alone, without the special cases of trino_function(). */
 const char *trino_listed_function(struct trino *p, const struct trino_call *c);
+/* Marks an operation whose NULL result may be an error, unless it is under TRY (planner/bind/typed_trino_checks.c). */
+const char *trino_checked(struct trino *p, const char *operand, const char *class, const char *name,
+                          const char *operation);
+
+/* zoned.c: records the value and returns its translation. With a zone, either time may be NULL. */
+const char *trino_zoned(struct trino *p, struct trino_zoned z);
+/* These choose a time of e, if it has a zone. Otherwise they return e. */
+const char *trino_instant(struct trino *p, const char *e);
+const char *trino_clock(struct trino *p, const char *e);
+/* Records that `same` takes the place of e. */
+void trino_zoned_as(struct trino *p, const char *e, const char *same);
+/* These translate the addition or subtraction of an interval, and a call. They return NULL if no zone matters. */
+const char *trino_zoned_sum(struct trino *p, const char *e, const char *function,
+                            const char *interval, bool of_months);
+const char *trino_zoned_call(struct trino *p, const struct trino_call *c);
+/* Rejects the values that still await a reader, and frees the records. */
+void trino_zoned_finish(struct trino *p);
+
 /* regexp.c: translates a call of a regular expression function. Returns NULL for any other call. */
 const char *trino_regexp(struct trino *p, const struct trino_call *c);
 #define TRINO_CALL(p, place, called, ...)                                                      \

@@ -187,6 +187,17 @@ static const char *converted(struct trino *p, size_t at, const char *e, const st
 	               : cast;
 }
 
+static const char *to_zoned(struct trino *p, size_t at, const char *e, const struct type *to)
+{
+	struct type local = *to;
+	local.zoned = false;
+	const char *clock = converted(p, at, trino_clock(p, e), &local),
+		   *instant = converted(p, at, e, to);
+	return trino_with_digits(
+		p, trino_zoned(p, (struct trino_zoned){ .instant = instant, .clock = clock }),
+		p->timestamp.digits);
+}
+
 const char *trino_cast(struct trino *p, size_t at, bool tried)
 {
 	const char *e = trino_expression(p);
@@ -194,7 +205,11 @@ const char *trino_cast(struct trino *p, size_t at, bool tried)
 	const struct type to = type(p);
 	trino_expect(p, ")");
 	p->tries += tried;
-	e = converted(p, at, e, &to);
+	if (to.zoned)
+		e = to_zoned(p, at, e, &to);
+	else
+		e = converted(p, at, trino_is(to.name, "DATE TIMESTAMP") ? trino_clock(p, e) : e,
+		              &to);
 	p->tries -= tried;
 	return e;
 }
@@ -206,8 +221,10 @@ static const char *timestamp(struct trino *p, const char *text)
 	int day = (int)strcspn(text, " "), clock = day + (int)strspn(text + day, " 0123456789:.");
 	if (!text[clock] || text[clock] == '\'')
 		return trino_text(p, "CAST(%s AS DATETIME)", text);
-	return trino_text(p, "convert_tz(CAST(%.*s' AS DATETIME), '%s, current_timezone())", clock,
-	                  text, text + clock);
+	return trino_zoned(p,
+	                   (struct trino_zoned){
+				   .clock = trino_text(p, "CAST(%.*s' AS DATETIME)", clock, text),
+				   .zone = trino_text(p, "'%s", text + clock) });
 }
 
 const char *trino_typed_literal(struct trino *p)

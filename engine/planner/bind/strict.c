@@ -343,11 +343,14 @@ static int expand(void *naming, json_t *node, struct err *err)
 	                         ? report_to_load(n, node, message)
 	                         : ast_new_call2("roost_invalid", message, ast_new_string("")),
 	       *result = ast_arg(node, RESULT);
-	/* A scalar is tested only where it is NULL, so valid values cost next to nothing. */
-	plan_become(node, data_get_bool(node, "nested", false)
-	                          ? ast_new_case(raised, ast_new_null(), result)
-	                          : ast_new_coalesce(result, ast_new_case(raised, ast_new_null(),
-	                                                                  ast_new_null())));
+	if (data_get_bool(node, "nested", false)) {
+		plan_become(node, ast_new_case(raised, ast_new_null(), result));
+		return 0;
+	}
+	/* A scalar is tested only where it is NULL, so valid values cost next to nothing. The branch repeats that NULL result, because DuckDB
+	 * drops an operand of coalesce() that it knows to be NULL. */
+	plan_become(node, ast_new_coalesce(result, ast_new_case(raised, bind_without_checks(result),
+	                                                        ast_new_null())));
 	return 0;
 }
 

@@ -23,6 +23,7 @@
 #include "engine/planner/bind/typed_time.h"
 #include "engine/parser/ast/trino_mark.h"
 #include "engine/parser/ast/untyped.h"
+#include "engine/planner/bind/typed_quotient.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_view.h"
 #include "engine/planner/bind/strict.h"
@@ -270,6 +271,9 @@ static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 	json_t *list = json_object_get(node, "select_list");
 	int rc = from(t, json_object_get(node, "from_table"));
 	const bool outer = t->keeps_constants;
+	const json_t *outer_keys = t->quotients.keys;
+	_cleanup_json_ json_t *keys = bind_quotient_keys(node);
+	t->quotients.keys = keys;
 	t->keeps_constants |= bind_has_nullable_constant(node);
 	*ret = row_of(json_array_size(list));
 	for (size_t i = 0; rc == 0 && i < ret->n; i++)
@@ -280,6 +284,7 @@ static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 		rc = rc < 0 ? rc : bind_typed_value(t, key, &(struct types_type){ 0 });
 	rc = rc < 0 ? rc : modifiers(t, node);
 	t->keeps_constants = outer;
+	t->quotients.keys = outer_keys;
 	return rc;
 }
 

@@ -28,6 +28,14 @@ enum typed_place {
 	TYPED_FROM_COLUMN, /* The constant was read from a column, so it is NULL. */
 };
 
+/* The state of typed_quotient.h. */
+struct typed_quotients {
+	enum { TYPED_ONCE, TYPED_FOR_TYPE, TYPED_FOR_VALUE } pass;
+	int least_places;         /* of the rounded quotients that this pass has scaled; 0: none */
+	const json_t *keys;       /* of the SELECT at hand, if they divide */
+	const json_t *latest_key; /* the last expression that was one of them */
+};
+
 struct typed {
 	struct plan_query *q;
 	const struct bind_catalog *catalog;
@@ -37,6 +45,10 @@ struct typed {
 	bool wraps, widens_integers, widens_decimals, raises; /* of struct bind_catalog */
 	bool strict; /* the conversions of the expression at hand are checked (strict.h) */
 	bool has_checks;
+	bool checks_cast; /* `strict` is set only for the cast at hand, which is of STANDARD_SQL */
+	bool is_tried;    /* the expression at hand is inside TRY */
+	bool is_copy;     /* the expression at hand is only an operand of a check */
+	struct typed_quotients quotients;
 	bool decimal256;               /* more than a literal has that type */
 	bool widened_row;              /* a row expression got it only in case of an overflow */
 	bool keeps_constants;          /* bind_has_nullable_constant() of the SELECT at hand */
@@ -56,6 +68,10 @@ struct typed {
 	json_t *probes;           /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
+
+typedef int (*bind_typed_step)(struct typed *t, json_t *e, struct types_type *ret);
+/* typed_dialect.c: binds an expression with `bind`, and adds what STANDARD_SQL and Trino's dialect require around that. */
+int bind_typed_dialect(struct typed *t, json_t *e, struct types_type *ret, bind_typed_step bind);
 
 /* typed.c: a query; its row is the caller's to free. */
 int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret);

@@ -28,7 +28,7 @@ static int drop_marks(void *arg, json_t *node, struct err *err)
 	(void)arg;
 	(void)err;
 	(void)json_object_del(node, AST_UNTYPED);
-	if (ast_is(node, "CALL") || bind_is_one_of(ast_str(node, "function_name"), "* / xor"))
+	if (ast_is(node, "CALL") || bind_is_one_of(ast_str(node, "function_name"), "* /"))
 		(void)json_object_del(node, "standard");
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_quotient.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
@@ -132,7 +133,7 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
 	                                : types_integer_digits(c->types[1]) + 1));
 	if (kernel == PLAN_EXACT_DIVIDE)
 		result.origin.rounded |= bind_standard_is_rounded(c, result);
-	else if (*op != '+' && *op != '-') /* a product has warned of its operands */
+	else if (*op != '+' && *op != '-') /* a product has longer operands */
 		result.origin.rounded = false;
 	json_t *a = json_incref(c->args[0]), *b = json_incref(c->args[1]);
 	plan_become(c->e,
@@ -177,7 +178,8 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		convert(c, 1, types_of(TYPES_BIGINT));
 	if (c->n == 2 && c->types[1].kind == TYPES_BIGINT && !ast_is(c->args[1], "CONSTANT"))
 		plan_cast(c->args[1], "BIGINT");
-	if (c->n == 2 && !ast_int(c->args[1], &places))
+	const bool is_constant = c->n == 1 || ast_int(c->args[1], &places);
+	if (!is_constant)
 		places = given.scale;
 	struct types_type type =
 		sized(c->t, types_round(given, places), types_integer_digits(given) + 1);
@@ -185,7 +187,9 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		type.precision = types_integer_digits(given) + (given.scale > 0);
 	if (c->n == 1)
 		type.origin.places = 0;
-	plan_become(c->e, plan_exact_call(kernel, json_incref(c->args[0]), given,
+	const bool divides_once = kernel == PLAN_EXACT_ROUND && is_constant && places == type.scale;
+	const struct types_type operand = divides_once ? bind_quotient_round(c, type.scale) : given;
+	plan_become(c->e, plan_exact_call(kernel, json_incref(c->args[0]), operand,
 	                                  c->n == 2 ? json_incref(c->args[1]) : ast_new_int(0),
 	                                  c->n == 2 ? c->types[1] : types_of(TYPES_INT), type));
 	return type;

@@ -573,7 +573,7 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 	t->widens_decimals = widens && !bind_is_group_key(t->ordinary_keys, e);
 	const enum typed_place place = t->place;
 	t->place = bind_typed_place(e, place);
-	int rc = value(t, e, ret);
+	int rc = bind_typed_dialect(t, e, ret, value);
 	rc = ast_blame(e, t->err, t->has_invalid_operand ? t->err->code : rc);
 	t->place = place;
 	t->widens_decimals = widens;

@@ -9,10 +9,11 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/untyped.h"
+#include "engine/planner/bind/typed_quotient.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-enum { ADVICE_MAX = 16, SPELLED_MAX = 64 };
+enum { ADVICE_MAX = 16 };
 
 static void advise(struct typed *t, const char *message)
 {
@@ -308,39 +309,6 @@ bool bind_standard_is_rounded(const struct typed_call *c, struct types_type resu
 	       !types_big_integer(&rest, &unscaled) || unscaled;
 }
 
-/* A number or a table's column as it is written; other operands have lost their text. */
-static const char *spelled(const struct typed *t, const json_t *e, const char *otherwise)
-{
-	const char *relation = NULL, *name = NULL;
-	if (!e || !ast_column(e, &relation, &name) || !plan_query_find(t->q, relation))
-		name = number_text(e);
-	return name && strlen(name) <= SPELLED_MAX ? name : otherwise;
-}
-
-static void warn_of_quotient(const struct typed_call *c, size_t i, bool divides)
-{
-	const json_t *quotient =
-		str_starts(str_of(ast_str(c->args[i], "function_name")), "roost_divide_")
-			? c->args[i]
-			: NULL;
-	const char *parts[] = { spelled(c->t, ast_argument(quotient, 0), "dividend"),
-		                spelled(c->t, ast_argument(quotient, 1), "divisor") };
-	autofree char *message =
-		xasprintf("A quotient is rounded to %d decimal places and then %s; for an exact "
-	                  "result, multiply first: %s * %s / %s",
-	                  c->types[i].scale, divides ? "used as a divisor" : "multiplied",
-	                  spelled(c->t, c->args[!i], "factor"), parts[divides], parts[!divides]);
-	advise(c->t, message);
-}
-
-static void warn_of_xor(const struct typed_call *c)
-{
-	autofree char *message =
-		xasprintf("^ is bitwise XOR and drops fractions; for a power, write power(%s, %s)",
-	                  spelled(c->t, c->args[0], "base"), spelled(c->t, c->args[1], "exponent"));
-	advise(c->t, message);
-}
-
 static bool is_unit(const json_t *e)
 {
 	double n = 0;
@@ -355,13 +323,8 @@ static int check_operand(const struct typed_call *c, const char *op, size_t i)
 	if (strcmp(op, "||") == 0 && type.kind == TYPES_BOOLEAN) {
 		plan_cast(c->args[i], "VARCHAR");
 		c->types[i] = types_of(TYPES_VARCHAR);
-	} else if (strcmp(op, "*") == 0 && type.origin.rounded && !is_unit(c->args[!i])) {
-		warn_of_quotient(c, i, false);
-	} else if (strcmp(op, "/") == 0 && type.origin.rounded && i == 1) {
-		warn_of_quotient(c, i, true);
-	} else if (strcmp(op, "xor") == 0 &&
-	           (type.scale || type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE)) {
-		warn_of_xor(c);
+	} else if (strcmp(op, "*") == 0 ? !is_unit(c->args[!i]) : strcmp(op, "/") == 0 && i == 1) {
+		bind_quotient_scale(c->t, type);
 	} else if (bind_is_one_of(op, "+ -") && types_is_time(type) && other != TYPES_INTERVAL &&
 	           other != TYPES_UNKNOWN) {
 		return err_set(
@@ -386,6 +349,47 @@ static bool subtracts_times(const struct typed_call *c, const char *name)
 	       (c->types[0].origin.elapsed || !c->types[1].origin.elapsed);
 }
 
+/* In the default mode, a date in arithmetic is a number such as 20260120, which `day + 0` asks for. Any other sum counts no days. */
+static bool adds_to_digits(const struct typed_call *c, const char *op)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		const struct types_type other = c->types[!i];
+		if (types_is_time(c->types[i]) && !str_eqs(str_of(number_text(c->args[!i])), "0") &&
+		    (types_is_numeric(other) ||
+		     (*op == '-' && (types_is_time(other) || other.kind == TYPES_VARCHAR))))
+			return true;
+	}
+	return false;
+}
+
+static bool has_foreign_pattern(const struct typed_call *c)
+{
+	const char *pattern = plan_constant(c->args[1], "STRING");
+	if (!pattern || strchr(pattern, '%') || !strpbrk(pattern, "yYmMdDhH"))
+		return false;
+	_cleanup_buf_ struct buf text = BUF_INIT(strlen(pattern) + 1);
+	types_format(0, str_of(pattern), &text);
+	return str_eqs(buf_str(&text), pattern);
+}
+
+/* Rejects calls from other dialects that would run in every mode, but never give what was meant. */
+static int check_familiar_call(const struct typed_call *c, const char *name)
+{
+	if (c->n != 2 || c->t->call)
+		return 0;
+	if (bind_is_one_of(name, "+ -") && adds_to_digits(c, name))
+		return err_set(c->t->err, SQL_ERR(1064),
+		               "%s of a date would compute with its digits, not with days; write "
+		               "day %s INTERVAL 30 DAY, "
+		               "datediff(later, earlier), or CAST(day AS BIGINT) for the digits",
+		               name, name);
+	if (strcmp(name, "roost_format") == 0 && has_foreign_pattern(c))
+		return err_set(c->t->err, SQL_ERR(1064),
+		               "The pattern of date_format has no specifier such as %%Y; write "
+		               "'%%Y-%%m-%%d', or use to_char or jodatime_format");
+	return 0;
+}
+
 int bind_standard_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	if (subtracts_times(c, name)) { /* both are microseconds */
@@ -395,13 +399,13 @@ int bind_standard_call(const struct typed_call *c, const char *name, struct type
 	}
 	if (type_arguments(c, name) < 0)
 		return c->t->err->code;
-	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
-	    bind_is_one_of(name, "pow power") &&
-	    (c->types[0].origin.rounded || c->types[1].origin.rounded))
-		advise(c->t, "A quotient is rounded and then used in a power; for more places, "
-		             "write dividend::FLOAT / divisor");
+	const bool is_power = c->t->call && json_object_get(c->t->call->e, "standard") &&
+	                      bind_is_one_of(name, "pow power");
+	for (size_t i = 0; is_power && i < c->n; i++)
+		bind_quotient_scale(c->t, c->types[i]);
+	bind_quotient_lengthen(c, name);
 	if (json_object_del(c->e, "standard") < 0 || c->n != 2)
-		return 0;
+		return check_familiar_call(c, name);
 	const int rc = check_operand(c, name, 0);
 	return rc < 0 ? rc : check_operand(c, name, 1);
 }

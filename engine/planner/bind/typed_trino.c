@@ -1,6 +1,7 @@
 /* Where Trino's rules depend on types: the calls that engine/parser/trino leaves to be decided here. */
 #include "engine/planner/bind/typed_trino.h"
 
+#include "engine/common/sqlerr.h"
 #include "engine/common/types/java_text.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/translate/macro.h"
@@ -115,6 +116,33 @@ static json_t *divide(struct call *c)
 	c->result = bind_typed_decimal_operator(
 		&(struct typed_call){ c->t, e, (json_t *[]){ c->a, c->b }, types, 2 }, "/", result);
 	return e;
+}
+
+static int stop_at_time_unit(void *arg, json_t *node, struct err *err)
+{
+	const char *unit = plan_constant(node, "STRING");
+	(void)arg;
+	(void)err;
+	return -(bind_is_one_of(ast_str(node, "function_name"), "to_hours to_minutes to_seconds") ||
+	         (unit && (strcasestr(unit, "hour") || strcasestr(unit, "minute") ||
+	                   strcasestr(unit, "second"))));
+}
+
+/* Whether the call adds hours or less to a DATE. */
+static bool adds_time_to_date(const struct call *c)
+{
+	json_t *interval = c->x.kind == TYPES_DATE ? c->b : c->a;
+	if (!(c->x.kind == TYPES_DATE && c->y.kind == TYPES_INTERVAL) &&
+	    !(c->y.kind == TYPES_DATE && c->x.kind == TYPES_INTERVAL))
+		return false;
+	interval = ast_is(interval, "CAST") ? json_object_get(interval, "child") : interval;
+	/* Of a product, only the factor that is an interval has the unit. */
+	if (data_is(interval, "function_name", "multiply"))
+		interval = ast_argument(interval,
+		                        !str_caseeqs(str_of(data_text(ast_argument(interval, 0),
+		                                                      "type_expr.type_name")),
+		                                     "INTERVAL"));
+	return ast_walk(interval, stop_at_time_unit, NULL, NULL) < 0;
 }
 
 static json_t *shift(struct call *c, const char *op)
@@ -409,6 +437,11 @@ static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 		return rc;
 	c.x = bind_time_as_text(t, c.a, c.x);
 	c.y = bind_time_as_text(t, c.b, c.y);
+	if (bind_is_one_of(ast_str(e, "function_name"), "trino_plus trino_minus") &&
+	    adds_time_to_date(&c))
+		return err_set(
+			t->err, SQL_ERR(1064),
+			"Cannot add hours, minutes or seconds to a date; cast it to timestamp");
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (!data_is(e, "function_name", rules[i].name))
 			continue;

@@ -8,6 +8,9 @@
 
 /* typed_trino_cast.c: binds a call of trino_for(). */
 int bind_trino_for(struct typed *t, json_t *e, struct types_type *ret);
+/* typed_trino_checks.c: whether the untyped e is marked as an operation that can fail, and its binding. `bind` binds a cast. */
+bool bind_trino_has_check(const json_t *e);
+int bind_trino_checked(struct typed *t, json_t *e, struct types_type *ret, bind_typed_step bind);
 /* Binds day(), hour() and similar functions of an INTERVAL. Returns false for any other call. */
 bool bind_trino_interval_field(const struct typed_call *c, const char *name,
                                struct types_type *ret);

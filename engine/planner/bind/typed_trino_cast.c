@@ -13,7 +13,6 @@
 
 struct cast {
 	struct typed *t;
-	bool tried;
 	enum ast_trino mark;
 	const json_t *zone;
 };
@@ -23,31 +22,29 @@ static bool is_real(struct types_type t)
 	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE;
 }
 
-/* Replaces e with the macro's result for (e, tried, zone), and returns the type of `kind`. */
+/* Replaces e with the macro's result for (e, zone), and returns the type of `kind`. */
 static struct types_type apply(const struct cast *c, json_t *e, const char *body,
                                enum types_kind kind)
 {
-	autofree char *macro = xasprintf("(x, tried, zone) -> %s", body);
-	plan_become(e,
-	            sql_macro(macro, json_pack("[o,o,o]", ast_alias(json_copy(e), ""),
-	                                       sql_macro(c->tried ? "TRUE" : "FALSE", json_array()),
-	                                       json_deep_copy(c->zone))));
+	autofree char *macro = xasprintf("(x, zone) -> %s", body);
+	plan_become(e, sql_macro(macro, json_pack("[o,o]", ast_alias(json_copy(e), ""),
+	                                          json_deep_copy(c->zone))));
 	return types_of(kind);
 }
 
 static struct types_type of_text(const struct cast *c, json_t *e, struct types_type to)
 {
 	if (to.kind == TYPES_DATE)
-		return apply(c, e, "roost_trino_date(x, tried)", TYPES_DATETIME);
+		return apply(c, e, "roost_trino_date(x, TRUE)", TYPES_DATETIME);
 	if (to.kind == TYPES_DATETIME)
-		return apply(c, e, "roost_trino_timestamp(x, zone, tried)", TYPES_DATETIME);
+		return apply(c, e, "roost_trino_timestamp(x, zone, TRUE)", TYPES_DATETIME);
 	if (to.kind == TYPES_BOOLEAN)
-		return apply(c, e, "roost_trino_boolean(x, tried)", TYPES_BOOLEAN);
+		return apply(c, e, "roost_trino_boolean(x, TRUE)", TYPES_BOOLEAN);
 	if (is_real(to))
 		return apply(c, e, "roost_trino_double(x)", TYPES_DOUBLE);
-	if (c->tried && types_is_integer(to))
+	if (types_is_integer(to))
 		return apply(c, e, "roost_trino_number_text(x, TRUE)", TYPES_VARCHAR);
-	if (c->tried && types_is_decimal(to))
+	if (types_is_decimal(to))
 		return apply(c, e, "roost_trino_number_text(x, FALSE)", TYPES_VARCHAR);
 	return types_of(TYPES_VARCHAR);
 }
@@ -68,10 +65,10 @@ static struct types_type to_text(const struct cast *c, json_t *e, struct types_t
 	return bodies[from.kind] ? apply(c, e, bodies[from.kind], TYPES_VARCHAR) : from;
 }
 
-static struct types_type of_json(const struct cast *c, json_t *e, const char *to)
+static struct types_type of_json(json_t *e, const char *to)
 {
 	json_t *arguments = json_pack("[o,o,o]", ast_alias(json_copy(e), ""), ast_new_string(to),
-	                              sql_macro(c->tried ? "TRUE" : "FALSE", json_array()));
+	                              sql_macro("TRUE", json_array()));
 	plan_become(e, ast_new_function("roost_trino_json_shaped", arguments));
 	return types_of(TYPES_JSON);
 }
@@ -152,7 +149,7 @@ static char *prepare(const struct cast *c, json_t *e, const char *from, const ch
 						 want = types_split(to, NULL);
 	const struct types_type leaf = types_parse(from);
 	if (leaf.kind == TYPES_JSON && types_parse(to).kind != TYPES_JSON)
-		return types_text(of_json(c, e, to));
+		return types_text(of_json(e, to));
 	if (have.shape == TYPES_LEAF && want.shape == TYPES_LEAF && leaf.kind > TYPES_NULL)
 		return types_text(of_leaf(c, e, leaf, types_parse(to)));
 	if (have.shape == TYPES_LEAF || have.shape != want.shape || have.of.n != want.of.n)
@@ -180,7 +177,6 @@ int bind_trino_for(struct typed *t, json_t *e, struct types_type *ret)
 {
 	json_t *value = ast_argument(e, 0), *target = ast_argument(e, 1);
 	const struct cast c = { .t = t,
-		                .tried = data_is(ast_argument(e, 2), "literal.text", "try"),
 		                .mark = ast_take_trino_mark(e),
 		                .zone = ast_argument(e, 3) };
 	struct types_type to, zone;
@@ -188,8 +184,6 @@ int bind_trino_for(struct typed *t, json_t *e, struct types_type *ret)
 	    bind_typed_expr(t, ast_argument(e, 3), &zone) < 0)
 		return t->err->code;
 	*ret = bind_time_as_text(t, value, *ret);
-	if (!c.tried && ret->kind == TYPES_VARCHAR && types_is_time(to))
-		bind_typed_warn(t, value, *ret, to);
 	if (ret->kind > TYPES_NULL || ret->nested) {
 		_cleanup_json_ json_t *before = json_copy(value);
 		autofree char *have = types_text(*ret), *want = types_text(to);

@@ -344,7 +344,7 @@ bool bind_trino_call(const struct typed_call *c, const char *name, struct types_
 	}
 	if (c->n != 1 || c->types[0].kind != TYPES_FLOAT || !bind_is_one_of(name, "sum avg"))
 		return skip_nan(c, name, ret);
-	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "FLOAT"));
+	plan_become(c->e, ast_new_cast(ast_alias(json_copy(c->e), ""), "FLOAT"));
 	*ret = types_of(TYPES_FLOAT);
 	return true;
 }

@@ -44,6 +44,16 @@ static enum interval larger(enum interval a, enum interval b)
 	return a > b ? a : b;
 }
 
+/* Trino's date_add() casts its unit to an interval. */
+static int stop_at_month_unit(void *arg, json_t *node, struct err *err)
+{
+	const char *text = data_text(node, "literal.text");
+	(void)arg;
+	(void)err;
+	return -(strcasestr(text, "month") || strcasestr(text, "quarter") ||
+	         strcasestr(text, "year"));
+}
+
 /* Which interval an expression gives. It looks at few levels, because each call of a long formula asks again.
  * NOLINTNEXTLINE(misc-no-recursion): limited by depth */
 static enum interval interval_of(const json_t *e, int depth)
@@ -51,10 +61,14 @@ static enum interval interval_of(const json_t *e, int depth)
 	if (!e || depth == 0)
 		return NO_INTERVAL;
 	enum interval found = NO_INTERVAL;
-	if (ast_is(e, "CAST"))
-		return str_caseeqs(str_of(data_text(e, "type_expr.type_name")), "INTERVAL")
-		               ? interval_of(json_object_get(e, "child"), depth - 1)
-		               : NO_INTERVAL;
+	if (ast_is(e, "CAST") &&
+	    str_caseeqs(str_of(data_text(e, "type_expr.type_name")), "INTERVAL")) {
+		json_t *child = json_object_get(e, "child");
+		found = interval_of(child, depth - 1);
+		return found                                                 ? found
+		       : ast_walk(child, stop_at_month_unit, NULL, NULL) < 0 ? OF_MONTHS
+		                                                             : OF_TIME;
+	}
 	if (!ast_is(e, "FUNCTION")) {
 		DATA_EACH(check, json_object_get(e, "case_checks"))
 			found = larger(found,

@@ -534,6 +534,7 @@ int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_q
 	const struct sql_query_context own = recording(cx, &dependencies);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &own,
 		                                         .sink = sink,
+		                                         .has_checks = true,
 		                                         .cancelled = sink_cancelled,
 		                                         .cancelled_arg = sink,
 		                                         .err = err };
@@ -557,6 +558,7 @@ int sql_query_run_known(const struct sql_query_context *cx, struct str sql, stru
 	const struct sql_query_context own = recording(cx, &dependencies);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &own,
 		                                         .sink = sink,
+		                                         .has_checks = true,
 		                                         .text = BUF_INIT(SQL_TEXT_MAX),
 		                                         .parameters = known->parameters,
 		                                         .generic_state = SQL_GENERIC_CACHED,

@@ -109,8 +109,8 @@ struct sql_query {
 	bool in_trial;    /* query_fitting.c */
 	bool single_node; /* the planner writes no statements of its own */
 	bool unmerged;    /* A merged attempt has failed, so views stay derived tables. */
-	bool has_checks;  /* The last binding has checked conversions (planner/bind/strict.h). */
-	bool refused;     /* True if single_node was set because a worker rejected a statement. */
+	bool has_checks; /* The last binding has checks (planner/bind/strict.h). A cached plan may. */
+	bool refused;    /* True if single_node was set because a worker rejected a statement. */
 	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
 	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
 	size_t n_oversized;

@@ -40,6 +40,9 @@ static int stop_at_date_parse(void *arg, json_t *node, struct err *err)
 static json_t *as_str_to_date(void *arg, json_t *node)
 {
 	(void)arg;
+	/* The check of a failed call (bind/strict.h) only adds an error, which a row that is not read cannot raise. */
+	if (data_is(node, "children.1.case_checks.0.when_expr.function_name", "roost_invalid"))
+		node = data_get(node, "children.0");
 	const size_t fields = fields_of(node);
 	if (fields < DATE_FIELDS)
 		return NULL;

@@ -1,0 +1,122 @@
+#include "engine/planner/bind/typed_quotient.h"
+
+#include <string.h>
+
+#include "engine/common/sqlerr.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/planner/bind/fitting.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+/* With ENOUGH_PLACES, the product with an amount below a billion is right to a tenth of a cent. */
+enum { LONG_PLACES = 18, ENOUGH_PLACES = 12 };
+
+static int stop_at_division(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -data_is(node, "function_name", "/");
+}
+
+static bool has_division(json_t *tree)
+{
+	return ast_walk(tree, stop_at_division, NULL, NULL) < 0;
+}
+
+json_t *bind_quotient_keys(const json_t *select)
+{
+	json_t *keys = json_object_get(select, "group_expressions");
+	return has_division(keys) ? json_deep_copy(keys) : NULL;
+}
+
+/* == STANDARD_SQL ============================================================================================ */
+static bool scales_operand(const json_t *e)
+{
+	return json_object_get(e, "standard") &&
+	       bind_is_one_of(ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name"),
+	                      "* / pow power");
+}
+
+void bind_quotient_scale(struct typed *t, struct types_type type)
+{
+	struct typed_quotients *q = &t->quotients;
+	if (type.origin.rounded && (!q->least_places || type.scale < q->least_places))
+		q->least_places = type.scale;
+}
+
+void bind_quotient_lengthen(const struct typed_call *c, const char *name)
+{
+	if (c->t->quotients.pass != TYPED_FOR_VALUE || c->n != 2 || strcmp(name, "/") != 0)
+		return;
+	/* Either gives the quotient these places, and widens what might then overflow. */
+	if (types_is_decimal(c->types[0]))
+		c->types[0].origin.places = LONG_PLACES;
+	else
+		c->types[1].origin.exponent = LONG_PLACES;
+}
+
+static int bind_product(struct typed *t, json_t *e, struct types_type *ret, bind_typed_step bind)
+{
+	struct typed_quotients *q = &t->quotients;
+	_cleanup_json_ json_t *copy = has_division(e) ? json_deep_copy(e) : NULL;
+	q->pass = TYPED_FOR_TYPE;
+	q->least_places = 0;
+	int rc = bind(t, e, ret);
+	if (rc == 0 && copy && q->least_places) {
+		struct types_type longer;
+		q->pass = TYPED_FOR_VALUE;
+		q->least_places = 0;
+		rc = bind(t, copy, &longer);
+		if (rc == 0 && !types_equal(longer, *ret))
+			bind_typed_merge(copy, TYPES_ONE_COLUMN, longer, *ret);
+		plan_become(e, TAKE_PTR(copy));
+	}
+	q->pass = TYPED_ONCE;
+	if (rc < 0 || !q->least_places || q->least_places >= ENOUGH_PLACES)
+		return rc;
+	return err_set(t->err, SQL_ERR(1064),
+	               "With STANDARD_SQL, a quotient from a subquery or from GROUP BY has only %d "
+	               "decimal places, so it cannot be a "
+	               "factor, a divisor or part of a power; write dividend::NUMERIC / divisor "
+	               "for more places, or round() it",
+	               q->least_places);
+}
+
+int bind_quotient_value(struct typed *t, json_t *e, struct types_type *ret, bind_typed_step bind)
+{
+	struct typed_quotients *q = &t->quotients;
+	if (!q->keys || !bind_is_group_key(q->keys, e))
+		return q->pass == TYPED_ONCE && scales_operand(e) ? bind_product(t, e, ret, bind)
+		                                                  : bind(t, e, ret);
+	const struct typed_quotients outer = *q;
+	q->pass = TYPED_ONCE;
+	const int rc = scales_operand(e) ? bind_product(t, e, ret, bind) : bind(t, e, ret);
+	*q = outer;
+	q->latest_key = e;
+	return rc;
+}
+
+/* == round() ================================================================================================= */
+struct types_type bind_quotient_round(const struct typed_call *c, int places)
+{
+	json_t *e = c->args[0];
+	struct types_type type = c->types[0];
+	const struct str name = str_of(ast_str(e, "function_name"));
+	const bool is_wide = str_eqs(name, "roost_exact_divide");
+	if (e == c->t->quotients.latest_key || !(is_wide || str_starts(name, "roost_divide_")))
+		return type;
+	json_t *arguments = json_pack("[o,o]", ast_arg(e, 0), ast_arg(e, 1));
+	if (is_wide) {
+		json_array_append_new(arguments, ast_arg(e, 2));
+		json_array_append_new(arguments, ast_new_int(places));
+	} else if (ast_arg_count(e) > 2 ||
+	           places > type.scale) { /* An overflow is an error, as it is for round(). */
+		json_array_append_new(arguments, ast_new_int(1));
+	}
+	autofree char *function = is_wide ? str_dup(name) : xasprintf("roost_divide_%d", places);
+	plan_become(e, ast_new_function(function, arguments));
+	type.scale = places;
+	return type;
+}
