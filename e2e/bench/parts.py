@@ -27,6 +27,8 @@ PARTS = {
     "sorting": Part("the CPU time that a sort key adds to a write, and the rows that it lets a filter skip."),
     "load": Part("the latency and throughput of Routine Load.", "load_bench.py --only latency throughput"),
     "changes": Part("the statements of a month-end close, such as MERGE, UPDATE and DELETE, relative to DuckDB."),
+    "close": Part("the CPU time of postings, revaluations, allocations, restatements, exports and questions that are asked once,\n"
+                  "relative to DuckDB. `e2e/bench/close_bench.py --scale 10` runs them on ten times the rows."),
     "failover": Part("how long writes pause when a zone is cut off."),
     "clickbench": Part("ClickBench's queries on generated rows, relative to DuckDB. Set `ROOST_CLICKBENCH` to a clone of ClickBench.",
                        "tpc.py clickbench"),
