@@ -173,7 +173,7 @@ def test_the_previous_owner_serves_reports_while_a_new_cn_downloads():
 
 
 def test_long_queries_do_not_keep_a_new_cn_idle():
-    with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 6") as engine, ThreadPoolExecutor(8) as pool:
+    with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 6") as engine, ThreadPoolExecutor(11) as pool:
         warm_journal(engine)
         # Their reports are too large for a short-query slot.
         slow, large = (engine.table(name, 60, columns=4, rows=200000, file_mb=256, days=300) for name in ("slow", "large"))
@@ -181,8 +181,8 @@ def test_long_queries_do_not_keep_a_new_cn_idle():
             long = [pool.submit(report, engine, slow, number) for number in range(6)]
             engine.wait("the previous owner is full", lambda: engine.metric("cn0", "roost_tasks_running ") == 6)
             engine.start_worker("cn", "cn1")
-            long += [pool.submit(report, engine, slow, number) for number in (6, 7)]
-            engine.wait("the new CN is at its limit", lambda: engine.metric("cn1", "roost_tasks_running ") == 2)
+            long += [pool.submit(report, engine, slow, number) for number in range(6, 11)]
+            engine.wait("the new CN runs all that wait", lambda: engine.metric("cn1", "roost_tasks_running ") == 5)
             report(engine, large, 0)
             assert not any(one.done() for one in long)
         for one in long:

@@ -34,6 +34,10 @@ struct handover { /* The handover state of a live CN. */
 	int64_t began_ms; /* The start of the CN's first query as a new CN. */
 	int64_t tried_ms; /* The start of the latest query in its window. */
 	int streak; /* The number of queries that the CN has kept up with since it last lagged. */
+	/* The next two fields are updated each second, while some CN is new. */
+	int long_slots; /* The number of the CN's slots that long queries hold. */
+	/* True if long queries hold most of the used slots of earlier generations, so that waiting for those would be slow. */
+	bool relieves;
 };
 
 /* How a new CN does in a query with owners. Once its tasks have ended, OPEN becomes PASSED, and LAGGED becomes FAILED.
@@ -206,6 +210,8 @@ void admit_handover_cancel(struct admit *a); /* Ends the handover of all CNs. */
 bool admit_handover_is_new(const struct slots *n);
 /* Returns true if a new CN has used up its window. */
 bool admit_handover_is_full(const struct slots *n);
+/* Returns true if a new CN stands in for its predecessors with all its slots, because long queries hold theirs. */
+bool admit_handover_relieves(const struct slots *n);
 /* Returns true if a full window may take one more query. */
 bool admit_handover_takes_probe(const struct slots *n);
 /* Admits the probes that are due. No event marks their time, so the leader calls this each second. */

@@ -125,7 +125,7 @@ static bool bes_have(const struct admit *a, const struct admit_ticket *t, room_t
  * If a new one among them can take no further query, they are all CNs that were there before it. */
 struct owners {
 	int n, with_room;
-	/* The number of CNs that may serve the query, have room, and have over half of their slots free. */
+	/* The number of CNs that may serve the query, have room, and have over half of their slots free or relieve older CNs. */
 	int idle;
 	/* The number of new CNs that may serve the query and have room, but whose windows are full. */
 	int limited;
@@ -165,7 +165,7 @@ static struct owners count_owners_before(const struct admit *a, const struct adm
 		add_owner(&all, n, has_room, is_full);
 		if (is_planned)
 			add_owner(&planned, n, has_room, is_full);
-		all.idle += has_room && 2 * n->used < n->slots;
+		all.idle += has_room && (2 * n->used < n->slots || admit_handover_relieves(n));
 		all.limited += has_room && is_full;
 	}
 	planned.idle = all.idle;

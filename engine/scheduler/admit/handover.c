@@ -14,6 +14,8 @@ enum {
 	HANDOVER_MS = 10 * 60 * 1000,
 	/* Long queries would keep a window full, so it takes a further query, a probe, after this time. */
 	PROBE_MS = 2000,
+	/* A query that has run for this long is not expected to free its slot soon. */
+	LONG_QUERY_US = 2000000,
 	JITTER_US = 10000,
 };
 
@@ -29,15 +31,54 @@ static unsigned next_generation(const struct admit *a, int64_t warehouse)
 	return newest;
 }
 
+static bool precedes(const struct slots *other, const struct slots *n)
+{
+	return admit_is_cn_of(other, n->warehouse) && other->handover.generation &&
+	       other->handover.generation < n->handover.generation;
+}
+
 static bool has_predecessor(const struct admit *a, const struct slots *n)
 {
-	for (size_t i = 0; i < a->nodes.n; i++) {
-		const struct handover *other = &a->nodes.v[i]->handover;
-		if (admit_is_cn_of(a->nodes.v[i], n->warehouse) && other->generation &&
-		    other->generation < n->handover.generation)
+	for (size_t i = 0; i < a->nodes.n; i++)
+		if (precedes(a->nodes.v[i], n))
 			return true;
-	}
 	return false;
+}
+
+static void count_long_slots(struct admit *a)
+{
+	const int64_t now_us = clock_mono_us();
+	for (size_t i = 0; i < a->nodes.n; i++)
+		a->nodes.v[i]->handover.long_slots = 0;
+	for (const struct admit_ticket *t = a->running.first; t; t = t->next)
+		for (size_t i = 0; now_us - t->since_us >= LONG_QUERY_US && i < t->holds.n; i++)
+			t->holds.v[i].node->handover.long_slots += t->holds.v[i].held;
+}
+
+static bool predecessors_run_long_queries(const struct admit *a, const struct slots *n)
+{
+	int used = 0, long_slots = 0;
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		if (precedes(a->nodes.v[i], n)) {
+			used += a->nodes.v[i]->used;
+			long_slots += a->nodes.v[i]->handover.long_slots;
+		}
+	}
+	return 2 * long_slots > used;
+}
+
+/* Decides which new CNs relieve their predecessors. Returns false if no CN is new. */
+static bool update_relief(struct admit *a)
+{
+	bool any_new = false;
+	for (size_t i = 0; i < a->nodes.n; i++)
+		any_new |= admit_handover_is_new(a->nodes.v[i]);
+	if (!any_new)
+		return false;
+	count_long_slots(a);
+	for (size_t i = 0; i < a->nodes.n; i++)
+		a->nodes.v[i]->handover.relieves = predecessors_run_long_queries(a, a->nodes.v[i]);
+	return true;
 }
 
 void admit_handover_update(struct admit *a)
@@ -55,6 +96,7 @@ void admit_handover_update(struct admit *a)
 		struct slots *n = a->nodes.v[i];
 		n->handover.is_new = n->handover.is_new && has_predecessor(a, n);
 	}
+	(void)update_relief(a);
 }
 
 void admit_handover_cancel(struct admit *a)
@@ -74,17 +116,19 @@ bool admit_handover_is_full(const struct slots *n)
 	return n->unfinished >= LEAST_WINDOW + n->handover.streak && admit_handover_is_new(n);
 }
 
+bool admit_handover_relieves(const struct slots *n)
+{
+	return n->handover.relieves && admit_handover_is_new(n);
+}
+
 bool admit_handover_takes_probe(const struct slots *n)
 {
-	return clock_mono_ms() - n->handover.tried_ms >= PROBE_MS;
+	return n->handover.relieves || clock_mono_ms() - n->handover.tried_ms >= PROBE_MS;
 }
 
 void admit_handover_probe(struct admit *a)
 {
-	bool any_new = false;
-	for (size_t i = 0; i < a->nodes.n; i++)
-		any_new |= admit_handover_is_new(a->nodes.v[i]);
-	if (any_new)
+	if (update_relief(a))
 		admit_dispatch(a);
 }
 

@@ -2,7 +2,8 @@
  *
  * A new owner reads its files many times slower than their previous owners. If every query waited for it, the whole warehouse would run at
  * its speed. It therefore gets only as many queries as it keeps up with. The others run on the CNs that were there before it, where each
- * file has its previous owner. Thread: safe. */
+ * file has its previous owner. If long queries fill those CNs, waiting for them is no faster, and the new CN gets as many queries as it has
+ * room for. Thread: safe. */
 #ifndef ROOST_ENGINE_ADMIT_HANDOVER_H
 #define ROOST_ENGINE_ADMIT_HANDOVER_H
 

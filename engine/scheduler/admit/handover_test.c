@@ -284,6 +284,81 @@ static void no_probe_is_sent_while_the_previous_owner_has_room(void **state)
 	end(a);
 }
 
+/* Makes the first `n` running queries three seconds older. */
+static void age_queries(struct admit *a, int n)
+{
+	for (struct admit_ticket *t = a->running.first; t && n > 0; t = t->next, n--)
+		t->since_us -= (int64_t)3 * SECOND_US;
+}
+
+/* Returns a queue in which 8 queries fill each of the CNs, and 12 wait. */
+static struct admit *make_crowded(unsigned cns)
+{
+	struct admit *a = make(cns, WARMING, cns, 8);
+	for (int i = 0; i < 8 + 12; i++)
+		ask(a);
+	return a;
+}
+
+static void a_new_cn_fills_its_slots_when_long_queries_hold_the_previous_owner(void **state)
+{
+	(void)state;
+	struct admit *a = make_crowded(0x1);
+	age_queries(a, 8);
+	set_cns(a, 0x3, 8);
+	assert_int_equal(admit_find(a, 2)->used, 8);
+	assert_int_equal(a->pending.n, 4);
+	end(a);
+}
+
+static void a_new_cn_keeps_its_window_until_most_queries_are_long(void **state)
+{
+	(void)state;
+	struct admit *a = make_crowded(0x1);
+	age_queries(a, 4);
+	set_cns(a, 0x3, 8);
+	assert_int_equal(admit_find(a, 2)->used, 2);
+	age_queries(a, 5);
+	let_pass(a, 1000);
+	assert_int_equal(admit_find(a, 2)->used, 8);
+	end(a);
+}
+
+static void the_window_applies_again_when_the_long_queries_have_ended(void **state)
+{
+	(void)state;
+	struct admit *a = make_crowded(0x1);
+	age_queries(a, 8);
+	set_cns(a, 0x3, 8);
+	while (a->pending.first || a->running.first)
+		admit_leave(a->pending.first ? a->pending.first : a->running.first);
+	admit_find(a, 2)->handover.streak = 0;
+	let_pass(a, 1000);
+	for (int i = 0; i < 8; i++)
+		ask(a);
+	assert_true(ask(a)->pending);
+	end(a);
+}
+
+/* A CN that stood in for many would cache all their files. */
+static void relief_needs_half_of_the_cns_and_uses_the_same_ones(void **state)
+{
+	(void)state;
+	struct admit *a = make_crowded(0x7);
+	age_queries(a, 8);
+	set_cns(a, ALL_CNS, 8);
+	assert_int_equal(admit_find(a, 4)->used, 0);
+	end(a);
+
+	a = make_crowded(0x3);
+	age_queries(a, 8);
+	set_cns(a, ALL_CNS, 8);
+	assert_int_equal(a->running.n, 16);
+	for (const struct admit_ticket *t = a->running.first; t; t = t->next)
+		assert_true(cns_of(t) == 0x3 || cns_of(t) == 0xc);
+	end(a);
+}
+
 static struct admit_ticket *ask_with(struct admit *a, int n_cns, struct admit_limits limits)
 {
 	limits.owners = n_cns;
@@ -500,6 +575,11 @@ int main(void)
 		cmocka_unit_test(a_closed_window_admits_one_probe_at_a_time),
 		cmocka_unit_test(a_closed_window_keeps_later_cns_idle_only_until_its_probe),
 		cmocka_unit_test(no_probe_is_sent_while_the_previous_owner_has_room),
+		cmocka_unit_test(
+			a_new_cn_fills_its_slots_when_long_queries_hold_the_previous_owner),
+		cmocka_unit_test(a_new_cn_keeps_its_window_until_most_queries_are_long),
+		cmocka_unit_test(the_window_applies_again_when_the_long_queries_have_ended),
+		cmocka_unit_test(relief_needs_half_of_the_cns_and_uses_the_same_ones),
 		cmocka_unit_test(a_query_without_a_slot_does_not_postpone_a_probe),
 		cmocka_unit_test(a_query_beyond_the_background_share_blocks_no_other),
 		cmocka_unit_test(only_cns_that_have_served_stand_in),
