@@ -1,7 +1,8 @@
 """Counts of files and requests on Iceberg tables of many large files. e2e/bench/terabytes_bench.py measures the times."""
 import pytest
+from upsert_table import CENTS, Upserts
 from virtual_fixture import MANY_CORES, VirtualLake
-from virtual_table import LAST_DAY
+from virtual_table import LAST_DAY, Report
 
 
 @pytest.fixture(scope="module")
@@ -25,3 +26,20 @@ def test_an_append_costs_one_manifest_and_one_file(lake):
     lake.run(f"REFRESH EXTERNAL TABLE {table.name}")
     requests = lake.run(table.report("income", 2)).requests
     assert requests.data.objects == 1 and requests.manifests.objects <= 1
+
+
+def test_the_delete_files_of_a_data_file_are_downloaded_in_parallel(lake):
+    table = Upserts(lambda key, body: lake.store.put(f"lake/{key}", body), "corrected")
+    table.key = "d/corrected"
+    places = table.append([{CENTS: cents} for cents in range(100)], None)
+    table.commit()
+    for place in places[:40]:
+        table.delete_places([place])
+    table.commit()
+    lake.store.delay = 0.5
+    try:
+        requests = lake.run(Report("SELECT count(*), sum(cents) FROM lake.d.corrected", ((60, sum(range(40, 100))),))).requests
+    finally:
+        lake.store.delay = 0
+    assert requests.data.objects == 1 + 40
+    assert requests.data.rounds <= 10

@@ -157,6 +157,21 @@ def test_a_damaged_delete_file_is_named(lake, kind):
     lake.refused(f"SELECT count(*) FROM {t.name}", uri)
 
 
+def test_one_missing_file_among_many_delete_files_is_named(lake):
+    t = Upserts(lake.put, "many_places")
+    places = t.append([{ACCOUNT: n} for n in range(20)], None)
+    t.commit()
+    for place in places[:12]:
+        t.delete_places([place])
+    key = t.pending[5][2][100].removeprefix("s3://lake/")
+    t.commit()
+    body = lake.s3.get_object(Bucket="lake", Key=key)["Body"].read()
+    lake.s3.delete_object(Bucket="lake", Key=key)
+    lake.refused(f"SELECT sum(account) FROM {t.name}", key)
+    lake.put(key, body)
+    assert lake.sql(f"SELECT sum(account) FROM {t.name}") == ((sum(range(12, 20)),),)
+
+
 def test_an_equality_delete_file_without_field_ids_is_refused(lake):
     t = Upserts(lake.put, "unnumbered")
     t.append([{ACCOUNT: 1}, {CENTS: 2}], None)

@@ -2,11 +2,13 @@
 #include "engine/worker/node/lake.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 
 #include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
 #include "engine/worker/node/download.h"
 #include "engine/worker/node/jdbc.h"
+#include "engine/worker/node/queue.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/stub.h"
 #include "engine/common/exec/delete_lists.h"
@@ -208,17 +210,69 @@ static int pin_delete_file(struct get *g, const json_t *object, json_t **ret)
 	return rc;
 }
 
+/* One delete file of a data file. It has its own pins and error, because it may be fetched on another thread. */
+struct delete_job {
+	struct get get;
+	struct node_lake_file file;
+	atomic_bool *any_failed;
+	int rc;
+};
+
+static void run_delete_job(void *arg)
+{
+	struct delete_job *job = arg;
+	if (*job->any_failed)
+		return;
+	job->rc = pin_delete_file(&job->get, job->file.object, &job->file.item);
+	if (job->rc < 0)
+		*job->any_failed = true;
+}
+
+/* Cached files are opened on this thread. The others share the worker's queue of downloads. */
+static void run_delete_jobs(const struct get *g, struct delete_job *jobs, size_t n)
+{
+	const bool may_queue = n > 1 && !node_s3_wait(g->ctx).serial;
+	struct node_jobs *queued = NULL;
+	for (struct delete_job *job = jobs; job < jobs + n; job++) {
+		const struct node_object o = object_of(g->lake, job->file.object);
+		if (!may_queue || node_object_is_known(g->ctx, &o)) {
+			run_delete_job(job);
+			continue;
+		}
+		queued = queued ? queued : node_jobs_open(g->ctx->node->downloads);
+		node_jobs_add(queued, run_delete_job, job);
+	}
+	node_jobs_close(queued);
+}
+
 static int pin_delete_files(struct get *g, const json_t *objects, struct exec_file *of)
 {
-	of->delete_files = json_array_size(objects) ? hold(g, json_array()) : NULL;
-	DATA_EACH(object, objects) {
-		json_t *item = NULL;
-		const int rc = pin_delete_file(g, object, &item);
-		json_array_append_new(of->delete_files, item);
-		if (rc < 0)
-			return rc;
+	const size_t n = json_array_size(objects);
+	of->delete_files = n ? hold(g, json_array()) : NULL;
+	if (!n)
+		return 0;
+	autofree struct delete_job *jobs = xcalloc(n, sizeof(*jobs));
+	atomic_bool any_failed = false;
+	for (size_t i = 0; i < n; i++) {
+		jobs[i].get = (struct get){ g->ctx, g->lake, &jobs[i].file, hold(g, json_array()),
+			                    ERR_INIT };
+		jobs[i].file.object = json_array_get(objects, i);
+		jobs[i].any_failed = &any_failed;
 	}
-	return 0;
+	run_delete_jobs(g, jobs, n);
+	int rc = 0;
+	for (struct delete_job *job = jobs; job < jobs + n; job++) {
+		for (size_t i = 0; i < job->file.pinned.n; i++)
+			vec_push(&g->file->pinned, job->file.pinned.v[i]);
+		vec_free(&job->file.pinned);
+		json_array_append_new(of->delete_files,
+		                      job->file.item ? job->file.item : json_object());
+		if (rc == 0 && job->rc < 0) {
+			rc = job->rc;
+			g->err = job->get.err;
+		}
+	}
+	return rc;
 }
 
 int node_lake_open_deletes(struct node_ctx *c, struct node_lake *l, const json_t *object,
