@@ -1,6 +1,7 @@
 """A restricted user's new and changed rows must pass her row access policies."""
 import itertools
 
+import pyarrow as pa
 import pymysql
 import pytest
 from faults_fixture import Faulty
@@ -103,3 +104,18 @@ def test_a_load_job(engine):
                user="mia")
     engine.wait("the job fails", lambda: "cannot write this row" in str(engine.sql("SHOW LOAD FROM d WHERE LABEL = 'job'")))
     assert t.rows() == STORED
+
+
+@pytest.mark.parametrize(("zone", "closed", "valid"), [
+    ("+09:00", "2025-11-02 14:59:59", "2025-11-02 16:00:00"), ("America/New_York", "2025-11-02 01:59:59", "2025-11-02 02:00:00")])
+def test_a_sessions_zone_does_not_move_the_check(engine, zone, closed, valid):
+    name, session = f"t{next(NUMBERS)}", {"user": "mia", "database": "lake.d", "init_command": f"SET time_zone = '{zone}'"}
+    engine.judges["glue"].create_table(f"d.{name}", pa.schema({"id": pa.int32(), "t": pa.timestamp("us", "UTC")}))
+    engine.sql(f"CREATE ROW ACCESS POLICY d.{name} AS (t DATETIME) RETURNS BOOLEAN -> t >= '2025-11-02 06:00:00'")
+    engine.sql(f"ALTER TABLE lake.d.{name} ADD ROW ACCESS POLICY d.{name} ON (t)")
+    engine.sql(f"INSERT INTO {name} VALUES (1, '{valid}')", **session)
+    for statement in f"INSERT INTO {name} VALUES (2, '{closed}')", f"UPDATE {name} SET t = '{closed}' WHERE true":
+        engine.refused(statement, "cannot write this row", **session)
+    engine.sql(f"INSERT INTO {name} SELECT 3, t - INTERVAL 1 HOUR FROM {name}", **session)
+    assert engine.sql(f"SELECT id FROM {name} ORDER BY id", **session) == ((1,), (3,))
+    assert engine.iceberg_table("glue", name).scan().to_arrow().num_rows == 2

@@ -294,9 +294,9 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	if (rc < 0)
 		return sql_external_result(x, rc);
 	_cleanup_json_ json_t *target = sql_external_target(x);
+	_cleanup_json_ json_t *copies = sql_lake_output_copies(output, sql_external_zone(q->cx));
 	if (check_external_policies(q, insert, x, output) < 0)
 		return q->err->code;
-	_cleanup_json_ json_t *copies = sql_lake_output_copies(output, sql_external_zone(q->cx));
 	_cleanup_(column_names_free) column_names names = { 0 };
 	struct sql_insert extended = *insert;
 	if (json_array_size(copies))

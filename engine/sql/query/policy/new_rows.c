@@ -1,29 +1,67 @@
 #include "engine/sql/query/policy/new_rows.h"
 
 #include "engine/common/exec/row_checks.h"
+#include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/planner/query/copies.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/policy/body.h"
 #include "engine/sql/query/policy/policy.h"
 
-static json_t *to_column(void *policy, json_t *node)
+struct row {
+	json_t *columns;
+	const json_t *fields; /* The FIELDs of an Iceberg table, or NULL. */
+	const char *zone;     /* The session's zone, in which the row has its instants. */
+};
+
+struct arguments {
+	const json_t *policy;
+	const struct row *row;
+	const char *zone; /* The zone in which the policy reads instants. */
+};
+
+static const char *zone_of(const struct sql_query_context *cx)
 {
-	const json_t *names = json_object_get(node, "column_names");
-	DATA_EACH(p, json_array_size(names) ? data_get(policy, "is.parameters") : NULL) {
-		json_t *column = json_array_get(json_object_get(policy, "columns"), p_at);
-		if (!column ||
-		    !str_caseeqs(data_str(json_array_get(names, 0)), data_text(p, "name")))
-			continue;
-		json_t *copy = json_deep_copy(node);
-		json_array_set(json_object_get(copy, "column_names"), 0, column);
-		return copy;
+	return *cx->zone ? cx->zone : "UTC";
+}
+
+/* Like the writer, the check prefers a column's UTC copy unless that is NULL. `column` is stolen. */
+static json_t *in_zone(const struct arguments *a, json_t *column)
+{
+	const json_t *field = field_by_name(a->row->fields, data_text(column, "column_names.0"));
+	if (!data_is(field, "stored", "TIMESTAMPTZ") || strcmp(a->row->zone, a->zone) == 0)
+		return column;
+	const char *copy = data_get_str(field, "copy");
+	json_t *shifted = plan_shift_zone(column, a->row->zone, a->zone);
+	return copy ? ast_new_coalesce(plan_shift_zone(ast_new_parameter(copy), "UTC", a->zone),
+	                               shifted)
+	            : shifted;
+}
+
+static json_t *renamed(const json_t *node, json_t *name /* stolen */)
+{
+	json_t *copy = json_deep_copy(node);
+	(void)json_array_set_new(json_object_get(copy, "column_names"), 0, name);
+	return copy;
+}
+
+static json_t *to_column(void *arguments, json_t *node)
+{
+	const struct arguments *a = arguments;
+	const json_t *columns = json_object_get(a->policy, "columns");
+	const char *name = data_get_str(node, "column_names.0");
+	DATA_EACH(p, name ? data_get(a->policy, "is.parameters") : NULL) {
+		json_t *column = json_array_get(columns, p_at);
+		if (column && str_caseeqs(str_of(name), data_text(p, "name")))
+			return in_zone(a, renamed(node, json_incref(column)));
 	}
 	return NULL;
 }
 
-static int compile(const struct sql_query_context *of, json_t *policy, json_t *columns, char **ret,
-                   struct err *err)
+static int compile(const struct sql_query_context *of, json_t *policy, const struct row *row,
+                   char **ret, struct err *err)
 {
 	const struct sql_query_context cx =
 		sql_body_context(of, data_text(policy, "db"), data_get_int(policy, "is.mode", 0));
@@ -33,12 +71,12 @@ static int compile(const struct sql_query_context *of, json_t *policy, json_t *c
 		return err_set(err, SQL_ERR(1142),
 		               "new rows cannot be checked against a subquery that is too large or "
 		               "complex to substitute; write them with an unrestricted account");
-	ast_replace(holder, to_column, policy);
-	return sql_expression_text(&cx, columns, json_array_get(holder, 0), ret, err);
+	ast_replace(holder, to_column, &(struct arguments){ policy, row, zone_of(&cx) });
+	return sql_expression_text(&cx, row->columns, json_array_get(holder, 0), ret, err);
 }
 
-int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *policies,
-                          const char *table, json_t *columns, json_t **ret, struct err *err)
+static int compile_all(const struct sql_query_context *cx, const json_t *policies,
+                       const char *table, const struct row *row, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *checks = json_array();
 	DATA_EACH(policy, policies) {
@@ -46,7 +84,7 @@ int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *poli
 		struct err denial = ERR_INIT;
 		if (json_object_get(policy, "column"))
 			continue;
-		if (compile(cx, policy, columns, &sql, err) < 0)
+		if (compile(cx, policy, row, &sql, err) < 0)
 			return bind_policy_failed(policy, err);
 		(void)sql_policy_deny(policy, "write this row to", table, &denial);
 		json_t *check = json_pack(
@@ -59,12 +97,19 @@ int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *poli
 	return 0;
 }
 
+int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *policies,
+                          const char *table, json_t *columns, json_t **ret, struct err *err)
+{
+	return compile_all(cx, policies, table, &(struct row){ .columns = columns }, ret, err);
+}
+
 int sql_policy_guard_output(const struct sql_query_context *cx, const json_t *policies,
                             const char *table, json_t *output, struct err *err)
 {
 	_cleanup_json_ json_t *checks = NULL;
-	if (sql_policy_row_checks(cx, policies, table, json_object_get(output, "columns"), &checks,
-	                          err) < 0)
+	const struct row row = { json_object_get(output, "columns"),
+		                 data_get(output, "lake.fields"), zone_of(cx) };
+	if (compile_all(cx, policies, table, &row, &checks, err) < 0)
 		return err->code;
 	exec_set_row_checks(output, checks);
 	return 0;
