@@ -106,6 +106,13 @@ def test_a_load_job(engine):
     assert t.rows() == STORED
 
 
+def test_a_lambdas_variable_does_not_hide_a_column(engine):
+    t = Table(engine, body="any_match(entity -> entity = e, ['DE', 'AT'])")
+    t.refuses("INSERT INTO {t} VALUES (3, 'FR')")
+    t.write("INSERT INTO {t} VALUES (3, 'AT')")
+    assert t.rows() == (*STORED, (3, "AT"))
+
+
 @pytest.mark.parametrize(("zone", "closed", "valid"), [
     ("+09:00", "2025-11-02 14:59:59", "2025-11-02 16:00:00"), ("America/New_York", "2025-11-02 01:59:59", "2025-11-02 02:00:00")])
 def test_a_sessions_zone_does_not_move_the_check(engine, zone, closed, valid):

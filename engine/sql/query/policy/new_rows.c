@@ -57,6 +57,11 @@ static json_t *to_column(void *arguments, json_t *node)
 		if (column && str_caseeqs(str_of(name), data_text(p, "name")))
 			return in_zone(a, renamed(node, json_incref(column)));
 	}
+	/* Any other name is a lambda's variable, which must not hide a column. */
+	DATA_EACH(column, name ? columns : NULL)
+		if (str_caseeqs(data_str(column), name))
+			return renamed(node,
+			               json_sprintf(PLAN_RESERVED_PREFIX "item%zu", column_at));
 	return NULL;
 }
 
