@@ -1,5 +1,6 @@
 """A restricted user's new and changed rows must pass her row access policies."""
 import itertools
+import re
 
 import pyarrow as pa
 import pymysql
@@ -126,3 +127,15 @@ def test_a_sessions_zone_does_not_move_the_check(engine, zone, closed, valid):
     engine.sql(f"INSERT INTO {name} SELECT 3, t - INTERVAL 1 HOUR FROM {name}", **session)
     assert engine.sql(f"SELECT id FROM {name} ORDER BY id", **session) == ((1,), (3,))
     assert engine.iceberg_table("glue", name).scan().to_arrow().num_rows == 2
+
+
+def test_a_load_job_cannot_read_the_files_of_a_protected_table(engine):
+    t = Table(engine, db="lake.d")
+    files = engine.iceberg_table("glue", t.short).location() + "/data/*"
+    engine.sql("CREATE TABLE d.copied (id INT, entity STRING)")
+    for user, outcome in ("mia", "cannot read the files"), ("root", "FINISHED"):
+        engine.sql(f"LOAD LABEL d.{user} (DATA INFILE ('{files}') INTO TABLE copied) WITH BROKER ({properties(engine.keys)})", user=user)
+        show = f"SHOW LOAD FROM d WHERE LABEL = '{user}'"
+        engine.wait("the job ends", lambda show=show: re.search("FINISHED|CANCELLED", str(engine.sql(show))))
+        assert outcome in str(engine.sql(show))
+    assert engine.sql("SELECT * FROM d.copied ORDER BY id") == STORED

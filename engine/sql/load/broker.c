@@ -1,6 +1,7 @@
 /* Broker Load: one transaction for each DATA INFILE, committed together. The first has the label, and is.txn is its id. */
 #include "engine/sql/load/pull.h"
 #include "engine/sql/query/external/files.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/retry.h"
@@ -111,6 +112,8 @@ static int load_files(struct sql_pull *p, const json_t *data, size_t place, cons
 			      *workers = sql_pull_workers(j);
 	if (sql_files_list(&cx, options, NULL, &found, err) < 0)
 		return err->code;
+	if (sql_policy_check_listing(&cx, found, err) < 0)
+		return err->code = SQL_PULL_FATAL;
 	size_t n = json_array_size(json_object_get(found, "objects"));
 	const char *dot = strrchr(data_text(found, "objects.0.key"), '.');
 	if (!n)

@@ -465,6 +465,21 @@ int sql_policy_external_restrictions(const struct sql_query_context *cx,
 	return 0;
 }
 
+static int check_paths(const struct sql_query_context *cx, const json_t *paths, struct err *err)
+{
+	_cleanup_json_ json_t *names = meta_names_protecting_files(cx->server->meta, paths);
+	DATA_EACH(name, names) {
+		_cleanup_json_ json_t *policies = NULL;
+		if (sql_policy_restrictions(cx, data_text(name, "db"), data_text(name, "name"),
+		                            &policies, err) < 0)
+			return err->code;
+		if (policies)
+			return sql_policy_deny(json_array_get(policies, 0), "read the files of",
+			                       data_text(name, "name"), err);
+	}
+	return 0;
+}
+
 int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t)
 {
 	if (mode_of(q) == SQL_POLICIES_BYPASS)
@@ -473,17 +488,17 @@ int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t
 	for (size_t i = 0; i < t->n_objects; i++)
 		json_array_append_new(files, json_sprintf("%s/%s", data_text(t->s3, "bucket"),
 		                                          t->objects[i].key));
-	_cleanup_json_ json_t *names = meta_names_protecting_files(q->cx->server->meta, files);
-	DATA_EACH(name, names) {
-		_cleanup_json_ json_t *policies = NULL;
-		if (sql_policy_restrictions(q->cx, data_text(name, "db"), data_text(name, "name"),
-		                            &policies, q->err) < 0)
-			return q->err->code;
-		if (policies)
-			return sql_policy_deny(json_array_get(policies, 0), "read the files of",
-			                       data_text(name, "name"), q->err);
-	}
-	return 0;
+	return check_paths(q->cx, files, q->err);
+}
+
+int sql_policy_check_listing(const struct sql_query_context *cx, const json_t *listing,
+                             struct err *err)
+{
+	_cleanup_json_ json_t *files = json_array();
+	DATA_EACH(object, json_object_get(listing, "objects"))
+		json_array_append_new(files, json_sprintf("%s/%s", data_text(listing, "s3.bucket"),
+		                                          data_text(object, "key")));
+	return check_paths(cx, files, err);
 }
 
 int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name, unsigned what,

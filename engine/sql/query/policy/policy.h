@@ -32,6 +32,9 @@ struct sql_query;
 void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog);
 /* Denies FILES() if it has a file in the location of an external table whose policies restrict the user. */
 int sql_policy_check_files(const struct sql_query *q, const struct plan_table *t);
+/* The same for a load job's result of sql_files_list(). */
+int sql_policy_check_listing(const struct sql_query_context *cx, const json_t *listing,
+                             struct err *err);
 /* Adds the folded "body" to a resolved attachment, unless it hides nothing. */
 int sql_policy_resolve(struct sql_query *q, json_t *policy);
 /* For a view that depends on the user: resolves the entitlements in its WHERE clause if that is cheap, and gives it a policy's barrier. */
