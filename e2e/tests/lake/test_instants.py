@@ -92,6 +92,13 @@ def test_queries(lake, model, query):
         assert arrange(lake.sql(query, **LOCAL)) == arrange(expected)
 
 
+@pytest.mark.parametrize("fallback", ["curdate() - INTERVAL 30 YEAR", "min(t) - INTERVAL 1 DAY", "min(date(t))",
+                                      "str_to_date('1900', '%Y')"])
+def test_a_watermark_with_a_computed_fallback(lake, fallback):
+    query = f"SELECT k FROM a WHERE t > (SELECT coalesce(max(t), {fallback}) FROM b) ORDER BY k"
+    assert lake.sql(query, **LOCAL) == ((3,), (4,), (5,), (6,))
+
+
 def test_elapsed_time_and_local_times(lake):
     query = ("SELECT unix_timestamp(a.t), timestampdiff(MINUTE, b.t, a.t), convert_tz(a.t, @@time_zone, 'UTC') "
              "FROM a, b WHERE a.k = 3 AND b.k = 1")

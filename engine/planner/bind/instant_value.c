@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/definition.h"
+#include "engine/planner/bind/typed.h"
 #include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
@@ -215,7 +216,24 @@ static bool is_time(const json_t *e)
 	       (text && types_time_of(str_of(text), &(int64_t){ 0 })) ||
 	       (ast_is(e, "CAST") &&
 	        types_is_time(types_parse(data_text(e, "type_expr.type_name")))) ||
-	       (f && types_is_time(f->result.type));
+	       (f && (types_is_time(f->result.type) || f->result.generic == PLAN_TYPE_ANY_DATE));
+}
+
+static bool is_interval(const json_t *e)
+{
+	const struct plan_defined *f = plan_defined(plan_function_of(e));
+	return f && f->result.type.kind == TYPES_INTERVAL;
+}
+
+/* Returns whether e moves a time by an interval, or is the least or greatest of several times. */
+static bool is_made_of_time(const struct instants *in, const json_t *e)
+{
+	const char *name = ast_str(e, "function_name");
+	if (!bind_is_one_of(name, "min max") &&
+	    !(bind_is_one_of(name, "+ -") && is_interval(ast_argument(e, 1))))
+		return false;
+	const struct instant_value operand = bind_instant_of(in, ast_argument(e, 0));
+	return operand.kind == INSTANT_LOCAL || bind_is_instant(operand);
 }
 
 struct instant_value bind_instant_of(const struct instants *in, const json_t *e)
@@ -234,7 +252,7 @@ struct instant_value bind_instant_of(const struct instants *in, const json_t *e)
 	_cleanup_json_ json_t *choices = choices_of(e);
 	if (json_array_size(choices))
 		return of_choice(in, e, choices);
-	return of_kind(is_time(e) ? INSTANT_LOCAL : INSTANT_NEVER);
+	return of_kind(is_time(e) || is_made_of_time(in, e) ? INSTANT_LOCAL : INSTANT_NEVER);
 }
 
 struct instant_value bind_instant_of_column(const struct instants *in, const json_t *node, size_t i)
