@@ -390,3 +390,13 @@ def test_the_temporary_tables_of_dbt_follow_their_model(pay, t):
     assert pay.seen(f"{t}__dbt_tmp") == ALL
     pay(ATTACH.format(t), f"DROP TABLE {t}", f"CREATE TABLE {t}__dbt_other AS {RAW}")
     assert pay.seen(f"{t}__dbt_other") == PERMITTED
+
+
+def test_an_iceberg_model_keeps_its_grants_when_dbt_rebuilds_it(pay):
+    pay.protect("lake.~.model")
+    pay(DETACH.format("lake.~.model"), "CREATE USER ~", "GRANT USAGE ON CATALOG lake TO ~")
+    pay.engine.sql(f"GRANT SELECT ON TABLE model TO {pay.db}", database=f"lake.{pay.db}")
+    pay(f"CREATE TABLE lake.~.model__dbt_tmp AS {RAW}", "ALTER TABLE lake.~.model RENAME model__dbt_backup",
+        "ALTER TABLE lake.~.model__dbt_tmp RENAME model")
+    assert pay.engine.sql(f"SELECT count(*) FROM lake.{pay.db}.model", user=pay.db) == ((len(ALL),),)
+    assert "dbt_backup" not in str(pay.engine.sql(f"SHOW GRANTS FOR {pay.db}"))

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/lake/iceberg_alter.h"
+#include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/external_case.h"
 #include "engine/catalog/state/level.h"
@@ -147,10 +148,12 @@ static int check_no_twin(struct sql_session *s, struct sql_external *x, const ch
 	return rc;
 }
 
+/* dbt sets a model's table aside only to replace it, so the model keeps its grants. */
 static int move_grants(struct sql_session *s, const struct sql_external *x, const char *to,
                        struct err *err)
 {
-	if (!meta_level_reached(s->server->meta, META_LEVEL_21))
+	if (!meta_level_reached(s->server->meta, META_LEVEL_21) ||
+	    meta_is_dbt_model_of(x->name, to))
 		return 0;
 	json_t *command =
 		json_pack("{s:{s:s, s:s, s:s, s:b}}", "renamed", "db", x->db, "from", x->name, "to",

@@ -31,10 +31,10 @@ static bool has_field_ids_of(const json_t *is, const char *uuid)
 	return false;
 }
 
-static bool is_model_of(const char *key, const char *temporary)
+bool meta_is_dbt_model_of(const char *model, const char *temporary)
 {
-	return str_starts(str_of(temporary), key) &&
-	       str_starts(str_of(temporary + strlen(key)), META_DBT_INFIX);
+	return str_starts(str_of(temporary), model) &&
+	       str_starts(str_of(temporary + strlen(model)), META_DBT_INFIX);
 }
 
 static bool protects(const char *key, const json_t *is, const struct wanted *w)
@@ -42,7 +42,7 @@ static bool protects(const char *key, const json_t *is, const struct wanted *w)
 	json_t *identities = json_object_get(is, "identities");
 	if (strcmp(key, w->key) == 0 || !json_array_size(json_object_get(is, "policies")))
 		return false;
-	if (is_model_of(key, w->key))
+	if (meta_is_dbt_model_of(key, w->key))
 		return true;
 	if (!identities)
 		return has_field_ids_of(is, w->id);

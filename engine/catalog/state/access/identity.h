@@ -9,6 +9,7 @@
 
 /* dbt builds a model in tables named MODEL__dbt_tmp and MODEL__dbt_backup. */
 #define META_DBT_INFIX "__dbt_"
+bool meta_is_dbt_model_of(const char *model, const char *temporary);
 
 /* Returns a new array [{db, name}…] of the other names that protect the table: those with its identity, and its dbt model. */
 json_t *meta_protecting_names(struct meta *m, const char *db, const char *name, const char *id,
