@@ -2,6 +2,7 @@
  *
  *   {order: "none", "sorted" or "inner" (only a subquery sorts),
  *    plain: bool (a SELECT without WITH and set operations), limit: bool (it has LIMIT, OFFSET or a sample), star: bool (it has *),
+ *    wide: true? (a query block has many columns), many_distinct: true? (it has many DISTINCT aggregates),
  *    inputs: {name: {from: SPAN? (the input and its aliases), end: int? (of the WHERE after it),
  *                    where: [{at: SPAN, filter: FILTER?}…]? (the conjuncts there that read only this input),
  *                    join: SPAN? (the INNER or SEMI JOIN with it, up to the end of its ON)}}?,
@@ -24,5 +25,7 @@
 
 /* The form of a tree of json_serialize_sql(), owned by the caller. NULL unless it is one statement. */
 json_t *exec_form(const json_t *ast);
+/* Sets `wide` and `many_distinct` if they apply to a statement with so many columns in its widest block and so many DISTINCT aggregates. */
+void exec_form_note_size(json_t *form, size_t columns, size_t distinct_aggregates);
 
 #endif

@@ -326,6 +326,15 @@ static int finish(struct sink *s, json_t *reply, struct err *err)
 /* Over little data, planning costs most. MANY: the statement is to take the next path. */
 enum { AT_ONCE_INPUT = 1024 * 1024, AT_ONCE_ROWS = XCHG_BLOCK_ROWS, MANY = 1 };
 
+/* A large statement needs its own choice of optimizers, however little data it reads. */
+static int emit_small(struct duck_task *t, struct duck_emit *e, struct err *err)
+{
+	const bool is_large =
+		json_object_get(t->form, "wide") || json_object_get(t->form, "many_distinct");
+	const int rc = is_large ? duck_session_ready(&t->session, err) : 0;
+	return rc < 0 ? rc : duck_emit_small(&t->session, t->fragment, e, err);
+}
+
 static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 {
 	const json_t *lookups = json_object_get(t->kept, "lookups");
@@ -342,7 +351,7 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 	duckdb_result result = { 0 };
 	int rc = 0;
 	if (!duck_prepared_select(t, AT_ONCE_ROWS + 1, &result)) {
-		rc = duck_emit_small(&t->session, t->fragment, &e, err);
+		rc = emit_small(t, &e, err);
 		if (rc != DUCK_EMIT_UNSUPPORTED)
 			return rc;
 		duck_columns_clear(&s->columns);

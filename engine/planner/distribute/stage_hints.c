@@ -1,6 +1,7 @@
 /* The hints (query/hints.h) for the scans of one stage. */
 #include <string.h>
 
+#include "engine/common/exec/form.h"
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/query/hints.h"
@@ -11,6 +12,7 @@ struct hinter {
 	const struct distributor *s;
 	struct rel_writer *w;
 	json_t *all;
+	size_t columns, distinct_aggregates; /* The size of the stage's statement, for its form. */
 };
 
 static bool groups_by(const struct rel *n, uint32_t col)
@@ -237,6 +239,10 @@ static void hint_partials(struct hinter *h, const struct rel *exchange)
 
 static void visit(struct hinter *h, const struct rel *n)
 {
+	if (n->cols.n > h->columns)
+		h->columns = n->cols.n;
+	for (size_t i = 0; i < n->n_aggs; i++)
+		h->distinct_aggregates += n->aggs[i].distinct;
 	if (n->op == REL_EXCHANGE) {
 		hint_partials(h, n);
 		return;
@@ -255,7 +261,8 @@ static void visit(struct hinter *h, const struct rel *n)
 
 json_t *plan_stage_hints(const struct distributor *s, const struct rel *top, struct rel_writer *w)
 {
-	struct hinter h = { s, w, json_object() };
+	struct hinter h = { .s = s, .w = w, .all = json_object() };
 	visit(&h, top);
+	exec_form_note_size(w->form, h.columns, h.distinct_aggregates);
 	return h.all;
 }

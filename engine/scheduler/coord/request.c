@@ -169,10 +169,20 @@ static void add_limits(const struct run *r, const struct run_task *t, json_t *re
 	                              used));
 }
 
+/* DuckDB's projection_placement takes quadratic time in the number of columns. Its distinct_aggregate_rewrite makes a join for each
+ * DISTINCT aggregate, and ordering those joins takes longer still. */
 static json_t *settings(const struct coord_stage *s, bool whole)
 {
-	const char *off = optimizers_off(s, whole);
-	return json_pack("{s:s*}", "disabled_optimizers", off);
+	const char *const off[] = {
+		optimizers_off(s, whole),
+		json_object_get(s->form, "wide") ? "projection_placement" : NULL,
+		json_object_get(s->form, "many_distinct") ? "distinct_aggregate_rewrite" : NULL,
+	};
+	_cleanup_buf_ struct buf list = BUF_INIT(SIZE_MAX / 4);
+	for (size_t i = 0; i < ARRAY_LEN(off); i++)
+		if (off[i])
+			(void)buf_addf(&list, "%s%s", list.len ? "," : "", off[i]);
+	return json_pack("{s:s*}", "disabled_optimizers", list.len ? buf_cstr(&list) : NULL);
 }
 
 /* Beside the rows that were computed now, if any were. */
