@@ -236,7 +236,7 @@ def test_small_tables_choose_the_files(both, kind):
     check(both, KINDS[kind], [(ALL, LOOKED_UP[0][1])], disabled="lookup")
 
 
-@pytest.mark.parametrize("table", ["keyed", "folder.d.keyed"])
+@pytest.mark.parametrize("table", ["keyed", "folder.d.keyed", "folder.d.unpartitioned"])
 def test_a_calendar_prunes_by_an_integer_key(both, table):
     select = "SELECT k, f.day, day_key FROM stored f JOIN calendar c ON c.day = f.day"
     if table == "keyed":
@@ -244,6 +244,10 @@ def test_a_calendar_prunes_by_an_integer_key(both, table):
         both.cursor.execute(f"CREATE TABLE keyed (k INT, day DATE, day_key INT) PARTITION BY RANGE (day_key) ({ranges})")
         both.cursor.execute(f"INSERT INTO keyed {select}")
         assert kept(both, "SELECT k FROM keyed WHERE day_key DIV 100 = 202503") == 1
+    elif table.endswith("unpartitioned"):
+        both.cursor.execute(f"CREATE TABLE {table} AS {select} WHERE month_no = 1")
+        for month in (2, 3, 12):
+            both.cursor.execute(f"INSERT INTO {table} {select} WHERE month_no = {month}")
     else:
         both.cursor.execute(f"CREATE TABLE {table} PARTITION BY month(day) AS {select}")
     both.cursor.execute("CREATE TABLE IF NOT EXISTS folder.d.calendar AS SELECT * FROM calendar")

@@ -82,7 +82,9 @@ static enum plan_axis axis_of(void *external, const char *column)
 		lake_type(field_by_name(x->lake->fields, plan_original_name(x->table, column)));
 	if (types_is_time(type))
 		return PLAN_AXIS_DAYS;
-	if (!types_kind_is_machine_integer(type.kind) || !json_array_size(partitioning_of(x)))
+	/* Any small source prunes the target of a write, which is worth a lookup only if the target is partitioned. */
+	if (!types_kind_is_machine_integer(type.kind) ||
+	    (x->table == x->pruner->q->target && !json_array_size(partitioning_of(x))))
 		return PLAN_AXIS_NONE;
 	return is_partition_column(x, column) ? PLAN_AXIS_INTEGERS : PLAN_AXIS_DATE_KEY;
 }
