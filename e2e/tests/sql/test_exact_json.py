@@ -11,9 +11,9 @@ EXPRESSIONS = {
     "json_remove(j, '$.l', 'o.x')": f'{{"a": {N}, "o": {{}}}}',
     "json_set(j -> 'l', '$[9]', [j -> 'a'], '[1]', 's')": f'[{N}, "s", null, [{N}]]',
     "parse_json(json_pretty(j))": DOCUMENT,
-    "to_json(CAST(j -> 'l' AS ARRAY<DECIMAL(38, 2)>))": f"[{N}, null, null]",
+    "to_json(TRY_CAST(j -> 'l' AS ARRAY<DECIMAL(38, 2)>))": f"[{N}, null, null]",
     "to_json(CAST(j -> 'l' AS STRUCT<x DECIMAL(38, 2), y STRING>))": f'{{"x": {N}, "y": "n1"}}',
-    "to_json(CAST(parse_json(j) AS STRUCT<a JSON, l ARRAY<JSON>, o MAP<STRING, JSON>>))": DOCUMENT,
+    "to_json(TRY_CAST(parse_json(j) AS STRUCT<a JSON, l ARRAY<JSON>, o MAP<STRING, JSON>>))": DOCUMENT,
     "to_json(named_struct('j', j -> 'a', 's', '7', 'e', CAST('[]' AS ARRAY<JSON>)))": f'{{"e": [], "j": {N}, "s": "7"}}',
 }
 

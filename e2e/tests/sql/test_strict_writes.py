@@ -231,3 +231,19 @@ def test_two_digit_year_needs_a_format(engine, sql):
     assert sql("SELECT count(TRY_CAST(v AS DATE)), count(TRY(year(v))), max(hour(nullif(v, '15/03/24'))) FROM t") == [(0, 0, 8)]
     assert sql("SELECT CAST(v AS DATE) FROM t WHERE v = 'soon'") == [(None,)]
     assert sql("SELECT year(str_to_date(v, '%d/%m/%y')) FROM t WHERE v LIKE '15%'") == [(2024,)]
+
+
+def test_json_values_convert_strictly(sql):
+    sql("CREATE TABLE t (j JSON, n DECIMAL(9, 2), day DATE, a ARRAY<INT>, s STRUCT<x INT, y STRING>)")
+    sql("""INSERT INTO t (j) VALUES ('{"bad": "1,234.50", "mixed": [1, "x"], "n": "2.50", "none": null, "a": [1, null], "s": {"x": 1}}')""")
+    for column, value in (("n", "j->'bad'"), ("day", "j->'bad'"), ("n", "j->'s'"), ("a", "j->'mixed'"),
+                          ("a", "CAST(j->'mixed' AS ARRAY<INT>)"), ("n", "get_json_double(j, 'bad')"), ("n", "get_json_int(j, 'bad')"),
+                          ("j", "concat('{', j->'n')")):
+        assert f"for column {column}" in error(sql, f"INSERT INTO t ({column}) SELECT {value} FROM t")
+        assert f"for column {column}" in error(sql, f"UPDATE t SET {column} = {value} WHERE n IS NULL")
+    assert "for column j" in error(sql, """INSERT INTO t (j) VALUES ('[1]'), ('{"a":')""")
+    sql("UPDATE t SET n = j->'n', day = j->'none', a = j->'a', s = j->'s' WHERE n IS NULL")
+    assert sql("SELECT n, day, a, s FROM t") == [(Decimal("2.50"), None, "[1,null]", '{"x":1,"y":null}')]
+    sql("INSERT INTO ledger SELECT coalesce(get_json_int(j, 'none'), TRY(get_json_double(j, 'bad')), get_json_double(j, 'n')) FROM t")
+    sql("INSERT /*+ SET_VAR(enable_insert_strict = false) */ INTO ledger SELECT j->'bad' FROM t")
+    assert sql("SELECT * FROM ledger ORDER BY 1") == [(None,), (Decimal("2.50"),)]

@@ -5,6 +5,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/names.h"
 #include "lib/data/json.h"
 
 #define LEAF "__leaf"
@@ -200,6 +201,20 @@ json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct t
 	const struct types_type want = types_parse(type);
 	bool wide = want.kind == TYPES_DECIMAL256;
 	char shown[32];
+	if (have.kind == TYPES_VARCHAR && types_kind_declared(declared) == TYPES_JSON) {
+		*ret_message = xasprintf("Incorrect value for column %s, which is JSON", column);
+		return ast_new_compare("COMPARE_NOTEQUAL", ast_new_not_null(converted),
+		                       ast_new_not_null(source));
+	}
+	/* JSON is converted through the text that it holds, and its null is no value. */
+	_cleanup_json_ json_t *held =
+		have.kind == TYPES_JSON ? ast_new_call2("roost_json_string", json_deep_copy(source),
+	                                                ast_new_string("$"))
+					: NULL;
+	if (held) {
+		source = held;
+		have = types_of(TYPES_VARCHAR);
+	}
 	json_t *lost = want.nested && !wide ? nested_lost(source, converted, have, type) : NULL;
 	if (lost) {
 		*ret_message =

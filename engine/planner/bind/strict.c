@@ -71,7 +71,8 @@ static bool can_fail(struct types_type from, struct types_type to)
 	if (from.kind == TYPES_NULL || types_sketch(from) || types_sketch(to))
 		return false;
 	if (to.nested && to.kind != TYPES_DECIMAL256)
-		return from.nested ? !types_equal(from, to) : from.kind == TYPES_VARCHAR;
+		return from.nested ? !types_equal(from, to)
+		                   : from.kind == TYPES_VARCHAR || from.kind == TYPES_JSON;
 	if (types_is_exact(from) && types_is_exact(to)) {
 		const bool may_round_up = to.kind == TYPES_DECIMAL && from.scale > to.scale;
 		if (types_is_integer(from) && types_is_integer(to))
@@ -99,11 +100,12 @@ static bool is_valid_literal(const json_t *e, struct types_type to)
 	return to.kind == TYPES_DOUBLE || fabs(number) < pow(10, types_integer_digits(to) - 1);
 }
 
-/* A function's body may try conversions of its own. Only those of the call's arguments are the user's. */
+/* A function's body may try conversions of its own. Only those of the call's arguments, or of a part of them, are the user's. */
 static bool is_users(const struct typed *t, const json_t *operand)
 {
 	return !t->call || ast_is(operand, "ARGUMENT") || ast_is(operand, "CONSTANT") ||
-	       data_is(operand, "function_name", "struct_extract");
+	       data_is(operand, "function_name", "struct_extract") ||
+	       bind_is_one_of(ast_call_name(t->call->e), "get_json_int get_json_double");
 }
 
 json_t *bind_check_operand(const struct typed *t, const json_t *operand, struct types_type from,
