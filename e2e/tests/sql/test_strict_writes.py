@@ -247,3 +247,13 @@ def test_json_values_convert_strictly(sql):
     sql("INSERT INTO ledger SELECT coalesce(get_json_int(j, 'none'), TRY(get_json_double(j, 'bad')), get_json_double(j, 'n')) FROM t")
     sql("INSERT /*+ SET_VAR(enable_insert_strict = false) */ INTO ledger SELECT j->'bad' FROM t")
     assert sql("SELECT * FROM ledger ORDER BY 1") == [(None,), (Decimal("2.50"),)]
+
+
+def test_invalid_default_fails_the_insert_that_uses_it(sql):
+    sql("CREATE TABLE t (id INT, n DECIMAL(9, 2) DEFAULT '1,234.50', day DATE DEFAULT '2026-02-31', blank INT DEFAULT '', "
+        "ok BOOLEAN DEFAULT 'true', a ARRAY<INT> DEFAULT '[1]', j JSON DEFAULT '[]', at DATETIME DEFAULT CURRENT_TIMESTAMP)")
+    assert "column n: '1,234.50'" in error(sql, "INSERT INTO t (id, day) VALUES (1, NULL)")
+    assert "column day: '2026-02-31'" in error(sql, "INSERT INTO t (id, n) SELECT id, 1 FROM staging")
+    sql("INSERT INTO t (id, n, day) VALUES (1, 2, NULL)")
+    sql("INSERT /*+ SET_VAR(enable_insert_strict = false) */ INTO t (id) VALUES (2)")
+    assert sql("SELECT n, blank, ok, a, j FROM t ORDER BY id") == [(2, None, 1, "[1]", "[]"), (None, None, 1, "[1]", "[]")]

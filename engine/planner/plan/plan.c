@@ -204,6 +204,18 @@ static json_t *source_of(const struct plan_target *t)
 	return ast_new_column("__insert", number);
 }
 
+/* CREATE TABLE accepts a default that is no value of its column. A blank one means NULL, as in a load. */
+static json_t *invalid_default(const struct plan_target *t, const json_t *value, char **ret_why)
+{
+	if (!str_trim(str_of(t->constant)).len || types_sketch_stored(t->type, t->declared))
+		return NULL;
+	_cleanup_json_ json_t *source = ast_new_string(t->constant);
+	autofree char *unused = NULL;
+	*ret_why = xasprintf("Invalid default value for column %s: '%.100s'", t->name, t->constant);
+	return plan_assign_lost(source, value, types_of(TYPES_VARCHAR), t->name, t->type,
+	                        t->declared, &unused);
+}
+
 /* When the value does not fit its column, and what is said then; NULL: it always does. */
 static json_t *misfit(const struct plan_query *q, const struct plan_target *t, const json_t *value,
                       bool lenient, char **ret_why)
@@ -215,7 +227,9 @@ static json_t *misfit(const struct plan_query *q, const struct plan_target *t, c
 		                       ast_new_call1("strlen", json_deep_copy(value)),
 		                       ast_new_int(t->max_bytes));
 	}
-	if (t->from < 0 || !q->types)
+	if (t->from < 0)
+		return lenient ? NULL : invalid_default(t, value, ret_why);
+	if (!q->types)
 		return NULL;
 	const struct types_type have = q->types[t->from];
 	if (lenient && !t->never_nulled &&

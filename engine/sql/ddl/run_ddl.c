@@ -290,20 +290,15 @@ int sql_place_restored(struct sql_session *s, json_t *definition, const json_t *
 	return rc < 0 ? rc : place(s, definition, err);
 }
 
-/* StarRocks accepts some invalid defaults, and no row has the value yet, so they are only a warning here. */
+/* StarRocks accepts some invalid defaults, so they are only a warning here. A write that uses one fails. */
 static int complete_columns(struct sql_session *s, const json_t *columns, struct err *err)
 {
 	DATA_EACH(column, columns) {
 		struct err invalid = ERR_INIT;
 		if (sql_sketch_column_add(column, err) < 0)
 			return err->code;
-		if (sql_definition_check_default(s->server, column, &invalid) == 0)
-			continue;
-		if (xchg_text_max(data_text(column, "declared"))) /* an INSERT that uses it fails */
+		if (sql_definition_check_default(s->server, column, &invalid) < 0)
 			sql_warn(s, 1067, "%s", invalid.msg);
-		else
-			sql_warn_ignored(s, "A DEFAULT that is invalid for its column's type",
-			                 NULL);
 	}
 	return 0;
 }
