@@ -224,6 +224,17 @@ def test_a_conversion_in_a_generated_column_is_strict(engine, headers):
     assert rows(engine, "n") == [(7,), (None,)]
 
 
+@pytest.mark.parametrize("headers", [{}, {"columns": "k, x, s = trim(x)", "merge_condition": "s"}])
+def test_a_conversion_in_where_is_strict(engine, headers):
+    create(engine, "s STRING", "PRIMARY KEY (k)")
+    body = "1\t7\n2\t\n3\t1,234\n"
+    message = engine.stream_load("d", "t", body, where="s > 5", max_filter_ratio="1", **headers)["Message"]
+    assert all(words in message for words in ("column s", "'1,234'", "(row 3)")) and rows(engine) == []
+    for more in ({"where": "s > 5 AND k < 3"}, {"where": "TRY_CAST(s AS INT) > 5"}, {"where": "s > 5", "strict_mode": "false"}):
+        answer = load(engine, body, **headers | more)
+        assert (answer["NumberLoadedRows"], answer["NumberUnselectedRows"]) == (1, 2)
+
+
 def test_an_empty_field_is_no_invalid_value(engine):
     create(engine, "day DATE, net DECIMAL(9, 2), a ARRAY<INT>, s STRING")
     load(engine, "1\t\t \t\t\n")

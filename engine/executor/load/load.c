@@ -189,13 +189,23 @@ static int add_selected(struct duck_load *l, const struct duck_columns *columns,
 	                                           data_get_bool(l->options, "unrouted", false)
 	                                   ? data_get(l->options, "partitions")
 	                                   : NULL;
+	/* It reports its failed conversions (load_check.c), for which it needs the load's token. */
+	const json_t *checked = l->on_invalid == DUCK_INVALID_FAILS
+	                                ? json_object_get(l->options, "checked_where")
+	                                : NULL;
+	if (checked)
+		(void)buf_addf(sql,
+		               "(SELECT * EXCLUDE (__roost_load) FROM (SELECT '%s' AS "
+		               "__roost_load, * FROM ",
+		               l->table.token);
 	add_source(l, columns, sql);
+	(void)buf_adds(sql, checked ? ") __roost" : "");
 	if (!json_is_object(where) && !partitions)
 		return 0;
 	(void)buf_addf(sql, " WHERE roost_load_where('%s', coalesce(CAST(", l->table.token);
 	if (!json_is_object(where))
 		(void)buf_adds(sql, "true");
-	else if (duck_load_expression(l, where, sql, err) < 0)
+	else if (duck_load_expression(l, checked ? checked : where, sql, err) < 0)
 		return err_wrap(err, "where");
 	/* A change event that deletes may lack the columns of the condition. */
 	bool events = data_get_bool(l->options, "change_events", false) && l->table.op < l->table.n;
@@ -206,7 +216,7 @@ static int add_selected(struct duck_load *l, const struct duck_columns *columns,
 	(void)buf_adds(sql, ", " DUCK_LOAD_ROW ", ");
 	if (duck_load_add_exclusions(l, where, sql, err) < 0)
 		return err->code;
-	(void)buf_addc(sql, ')');
+	(void)buf_adds(sql, checked ? "))" : ")");
 	return 0;
 }
 

@@ -482,6 +482,19 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 	duckdb_function_set_error(info, err.msg);
 }
 
+/* Rejects the row, and returns true, if a conversion in WHERE has failed for it. */
+static bool fails_in_where(struct duck_load *l, int64_t row)
+{
+	autofree char *why = duck_load_take_failure(l, row, l->table.n);
+	if (!why || (row > 0 && is_old_half(l, row)))
+		return false;
+	if (row < 0)
+		duck_load_settle(l, -row, 0);
+	else
+		duck_load_reject_invalid(l, row, xasprintf("where: %s", why));
+	return true;
+}
+
 static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_vector out)
 {
 	duckdb_string_t *token = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 0));
@@ -505,8 +518,9 @@ static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_
 			? "the partition value is too long, or has a NUL or a fraction of a second"
 			: DUCK_NO_PARTITION;
 	for (idx_t i = 0; i < n; i++) {
-		kept[i] = selected[i] && routed[i] && rows[i] > 0;
-		if (kept[i])
+		const bool failed = v->load->has_failed && fails_in_where(v->load, rows[i]);
+		kept[i] = selected[i] && routed[i] && rows[i] > 0 && !failed;
+		if (kept[i] || failed)
 			continue;
 		if (rows[i] < 0) {
 			duck_load_settle(v->load, -rows[i], exclusions[i]);

@@ -367,7 +367,7 @@ static void finish_checks(struct plan_query *q, const struct bind_catalog *catal
 	_cleanup_json_ json_t *queries = json_object(), *ctes = json_object(),
 			      *visited = json_object(), *named = json_object();
 	struct naming n = { q, queries, ctes, visited, named, .shows_values = shows_values };
-	n.reads_fields = catalog->is_row && catalog->shows_values && targets;
+	n.reads_fields = catalog->is_row && catalog->shows_values && (targets || catalog->strict);
 	(void)ast_walk(q->node, note_relation, &n, NULL);
 	DATA_EACH(name, targets) {
 		n.found = json_string_value(name);

@@ -321,5 +321,10 @@ int sql_load_plan(struct sql_server *server, const json_t *request, json_t *answ
 		return 0;
 	if (sql_expression_of_row(&cx, columns, where, NULL, &tree, err) < 0)
 		return err_wrap(err, "where");
-	return json_object_set_new(answer, "where", tree);
+	json_object_set_new(answer, "where", tree);
+	cx.modes |= SQL_MODE_STRICT;
+	_cleanup_json_ json_t *checked = NULL;
+	if (sql_expression_of_row(&cx, columns, where, NULL, &checked, err) < 0)
+		return err_wrap(err, "where");
+	return json_equal(tree, checked) ? 0 : json_object_set(answer, "checked_where", checked);
 }

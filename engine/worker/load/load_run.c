@@ -88,6 +88,8 @@ static int take_expressions(struct node_load *l, const json_t *reply)
 			json_string("timezone is ignored until the leader FE is upgraded"));
 	(void)json_object_set(l->spec.options, "replaces", json_object_get(reply, "replaces"));
 	(void)json_object_set(l->spec.options, "checked", json_object_get(reply, "checked"));
+	(void)json_object_set(l->spec.options, "checked_where",
+	                      json_object_get(reply, "checked_where"));
 	node_load_check_generated(l, reply);
 	if (json_object_size(trees))
 		json_object_set(l->spec.options, "expressions", trees);
