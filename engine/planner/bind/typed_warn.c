@@ -13,7 +13,7 @@
 #include "lib/data/json.h"
 
 enum { WARNINGS_MAX = 64, QUOTED_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
-enum { COMPUTED_MAX = 16, NODES_MAX = 512 };
+enum { COMPUTED_MAX = 16, NODES_MAX = 512, SOURCES_MAX = 8 };
 
 static bool text_converts(struct str text, struct types_type to)
 {
@@ -110,12 +110,60 @@ static bool is_full_date(const char *number)
 	       types_time_of_number((int64_t)real, &(int64_t){ 0 });
 }
 
+struct relation {
+	const char *name;
+	const json_t *query;
+};
+
+/* At a reference to a CTE, only the name changes, and a second walk finds the definition. */
+static int stop_at_relation(void *relation, json_t *node, struct err *err)
+{
+	struct relation *r = relation;
+	(void)err;
+	if (data_is(node, "key", r->name))
+		r->query = data_get(node, "value.query_node");
+	else if (*ast_class(node) || !data_is(node, "alias", r->name))
+		return 0;
+	else if (data_is(node, "type", "BASE_TABLE"))
+		r->name = ast_str(node, "table_name");
+	else
+		r->query = data_get(node, "subquery.node");
+	return -1;
+}
+
+/* The select item that e reads from a scalar subquery, a derived table or a CTE; or NULL. */
+static const json_t *source_of(const struct typed *t, const json_t *e)
+{
+	struct relation r = { 0 };
+	const char *column = "";
+	uint64_t at = 0;
+	if (data_is(e, "subquery_type", "SCALAR"))
+		return data_get(e, "subquery.node.select_list.0");
+	if (!ast_column(e, &r.name, &column) || plan_query_find(t->q, r.name) || *column != 'c' ||
+	    str_to_u64(str_of(column + 1), &at) < 0)
+		return NULL;
+	for (int pass = 0; pass < 2 && !r.query; pass++)
+		(void)ast_walk(t->q->node, stop_at_relation, &r, NULL);
+	return json_array_get(json_object_get(r.query, "select_list"), at);
+}
+
+/* Reports keep their period in a CTE: WITH p AS (SELECT '2026-02-31' AS last_day). Text such as 'ALL' is not meant as a date. */
+static const char *selected_date(const struct typed *t, const json_t *e)
+{
+	for (int depth = 0; e && !ast_is(e, "CONSTANT") && depth < SOURCES_MAX; depth++)
+		e = source_of(t, e);
+	const char *text = plan_constant(e, "STRING");
+	return text && starts_with_year(text) ? text : NULL;
+}
+
 /* The text of a constant that does not convert, malloc'd; NULL for anything else. */
 static char *unconvertible(struct typed *t, json_t *e, struct types_type from, struct types_type to)
 {
 	const bool is_text = from.kind == TYPES_VARCHAR;
 	const char *text = plan_constant(e, "STRING");
 	int64_t number = 0;
+	if (!text && is_text && types_is_time(to) && t->place == TYPED_COMPARED)
+		text = selected_date(t, e);
 	if (text)
 		return is_text && !text_converts(str_of(text), to) ? xstrdup(text) : NULL;
 	if (!types_is_time(to) || !(is_text || types_is_numeric(from)))
