@@ -257,3 +257,14 @@ def test_invalid_default_fails_the_insert_that_uses_it(sql):
     sql("INSERT INTO t (id, n, day) VALUES (1, 2, NULL)")
     sql("INSERT /*+ SET_VAR(enable_insert_strict = false) */ INTO t (id) VALUES (2)")
     assert sql("SELECT n, blank, ok, a, j FROM t ORDER BY id") == [(2, None, 1, "[1]", "[]"), (None, None, 1, "[1]", "[]")]
+
+
+def test_generated_integer_columns_round(sql):
+    sql("CREATE TABLE t (x DOUBLE, cents BIGINT AS x * 100, cut BIGINT AS floor(x * 100))")
+    sql("INSERT INTO t VALUES (19.99)")
+    sql("ALTER TABLE t ADD COLUMN whole INT AS CAST(x AS DECIMAL(9, 2))")
+    assert sql("SELECT cents, cut, whole FROM t") == [(1999, 1998, 20)]
+    definition = sql("SHOW CREATE TABLE t")[0][1]
+    sql("DROP TABLE t FORCE")
+    sql(definition)
+    assert sql("SHOW CREATE TABLE t")[0][1] == definition

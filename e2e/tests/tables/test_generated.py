@@ -17,7 +17,7 @@ def engine():
 def test_however_rows_come(engine, kind, keys):
     def check(n):
         rows = engine.sql("SELECT k, a, city, half, late FROM d.t")
-        assert rows == tuple((k, a, f"c{k}", a // 2, f"{a}-7") for k, a, *_ in rows)
+        assert rows == tuple((k, a, f"c{k}", (a + 1) // 2, f"{a}-7") for k, a, *_ in rows)
         assert sorted(engine.sql("SELECT late FROM d.t")) == sorted(row[-1:] for row in rows)
         assert len(rows) == n
     engine.sql("DROP TABLE IF EXISTS d.t")
@@ -30,7 +30,7 @@ def test_however_rows_come(engine, kind, keys):
     engine.sql("ALTER TABLE d.t MODIFY COLUMN half INT AS a / 2, ADD COLUMN late STRING AS array_join(array_map(x -> x, [a, b]), '-')")
     check(2)
     assert engine.stream_load("d", "t", '3\t{"c": "c3"}\t35\t7\n')["Message"] == "OK"
-    engine.sql("UPDATE d.t SET a = 100 WHERE half = 11")
+    engine.sql("UPDATE d.t SET a = 100 WHERE half = 12")
     if keys == "PRIMARY":
         assert engine.stream_load("d", "t", "3\t50\n", partial_update="true", columns="k,a")["Message"] == "OK"
     check(3)

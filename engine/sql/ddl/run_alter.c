@@ -247,8 +247,7 @@ static int compile_steps(struct alter *a)
 		if (rc == 0 && data_is(step, "do", "add"))
 			rc = sql_sketch_column_add(column, a->err);
 		if (rc == 0)
-			rc = sql_expression_compile(a->s, columns, data_text(column, "declared"),
-			                            json_object_get(column, "generated"), a->err);
+			rc = sql_generated_compile(a->s, columns, column, a->err);
 		DATA_EACH(c, columns) {
 			if (strcasecmp(data_text(c, "name"), name) != 0)
 				continue;

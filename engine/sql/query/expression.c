@@ -17,6 +17,7 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/assign.h"
+#include "engine/parser/query/parse.h"
 #include "lib/data/json.h"
 
 static int row_table(void *columns, const char *db, const char *name, struct plan_table **ret,
@@ -231,14 +232,47 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 	return rc < 0 ? err_wrap(err, "%.200s", written) : 0;
 }
 
+static bool is_rounded_to_whole(const char *text, unsigned modes)
+{
+	_cleanup_json_ json_t *e = NULL;
+	int64_t places = 1;
+	return qp_parse_macro(str_of(text), &(struct qp_options){ .modes = modes }, &e,
+	                      &(struct err)ERR_INIT) == 0 &&
+	       data_is(e, "function_name", "round") && ast_arg_count(e) == 2 &&
+	       ast_int(ast_argument(e, 1), &places) && places <= 0;
+}
+
+static bool has_fraction(struct sql_session *s, const json_t *columns, const char *written)
+{
+	const struct sql_query_context cx = sql_session_context(s);
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = &(struct err)ERR_INIT };
+	_cleanup_json_ json_t *own = json_deep_copy(columns);
+	autofree char *text = xasprintf("SELECT (%s) FROM t", written);
+	if (bind_row(&q, own, text, true, NULL) < 0 || is_rounded_to_whole(written, cx.modes))
+		return false;
+	const struct types_type type = *q.attempt.bound->types;
+	return type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE ||
+	       (types_is_decimal(type) && type.scale);
+}
+
+int sql_generated_compile(struct sql_session *s, const json_t *columns, const json_t *column,
+                          struct err *err)
+{
+	json_t *expression = json_object_get(column, "generated");
+	const char *written = data_text(expression, "text");
+	/* The cast to the column's type would truncate. The text shows the rounding, because the columns of earlier releases lack it. */
+	if (expression && types_is_integer(types_parse(data_text(column, "type"))) &&
+	    has_fraction(s, columns, written))
+		json_object_set_new(expression, "text", json_sprintf("round(%s, 0)", written));
+	return sql_expression_compile(s, columns, data_text(column, "declared"), expression, err);
+}
+
 int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err)
 {
 	const json_t *columns = json_object_get(definition, "columns");
 	int rc = 0;
 	DATA_EACH(c, columns)
-		rc = rc < 0 ? rc
-		            : sql_expression_compile(s, columns, data_text(c, "declared"),
-		                                     json_object_get(c, "generated"), err);
+		rc = rc < 0 ? rc : sql_generated_compile(s, columns, c, err);
 	DATA_EACH(c, data_get(definition, "partitions.by.columns")) {
 		rc = rc < 0 ? rc
 		            : sql_expression_compile(s, columns, NULL,

@@ -10,6 +10,9 @@
 /* Makes catalog/state/command.h's EXPRESSION of one that has only its text. columns: as create_table's. declared: what it is cast to, or NULL. */
 int sql_expression_compile(struct sql_session *s, const json_t *columns, const char *declared,
                            json_t *expression, struct err *err);
+/* The same for a column, if it is generated. A fraction for an integer column is rounded. */
+int sql_generated_compile(struct sql_session *s, const json_t *columns, const json_t *column,
+                          struct err *err);
 /* All of them in create_table's payload. */
 int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err);
 /* An expression over the fields or columns of a load, as the tree of "SELECT expression". With SQL_MODE_STRICT in the
