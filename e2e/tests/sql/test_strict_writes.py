@@ -268,3 +268,10 @@ def test_generated_integer_columns_round(sql):
     sql("DROP TABLE t FORCE")
     sql(definition)
     assert sql("SHOW CREATE TABLE t")[0][1] == definition
+
+
+def test_json_fraction_rounds_into_an_integer_column(sql):
+    sql("CREATE TABLE t (n BIGINT)")
+    sql("INSERT INTO t SELECT parse_json(unnest) FROM TABLE(unnest(['-2.5', '2.9', '7', '9007199254740992.6', 'null']))")
+    sql("INSERT INTO t VALUES (parse_json('0.5'))")
+    assert sql("SELECT n FROM t ORDER BY n") == [(None,), (-3,), (1,), (3,), (7,), (9007199254740993,)]

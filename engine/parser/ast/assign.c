@@ -30,6 +30,16 @@ static bool has_fraction(struct types_type t)
 	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE || (types_is_decimal(t) && t.scale);
 }
 
+/* A JSON number with a fraction becomes a whole one, without losing digits in a DOUBLE. e is stolen. */
+static json_t *rounded_json(json_t *e)
+{
+	json_t *is_fraction = ast_new_call2("regexp_matches", json_deep_copy(e),
+	                                    ast_new_string("^-?[0-9]+[.][0-9]+$")),
+	       *whole = ast_new_cast(ast_new_try_cast(json_deep_copy(e), "DECIMAL(38,0)"),
+	                             "VARCHAR");
+	return ast_new_case(is_fraction, whole, e);
+}
+
 /* A cast would truncate the fraction that goes into an integer. e is stolen; *have becomes the type of the result.
  * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
 static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want)
@@ -42,6 +52,8 @@ static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type
 	}
 	if (has_fraction(*have) && types_is_integer(want))
 		return ast_new_call1("round", e);
+	if (have->kind == TYPES_JSON && types_is_integer(want))
+		return rounded_json(e);
 	if (!have->nested || !want.nested)
 		return e;
 	_cleanup_types_parts_ struct types_parts from = types_split(have->nested, NULL),
