@@ -53,6 +53,15 @@ def test_deletes(engine, body, headers):
     assert rows(engine) == [(2, 20), (3, 30)]
 
 
+@pytest.mark.parametrize("stored", ["", "1\t10\n2\t10\n"])
+def test_a_key_that_is_deleted_and_added_again_ignores_merge_condition(engine, stored):
+    create(engine, "v INT NOT NULL", "PRIMARY KEY (k)")
+    if stored:
+        load(engine, stored)
+    load(engine, "1\t0\t1\n1\t5\t0\n2\t5\t0\n", columns="k, v, __op", merge_condition="v")
+    assert rows(engine) == [(1, 5), (2, 10 if stored else 5)]
+
+
 @pytest.mark.parametrize("columns", ["k, b", "n, b, k = n"])
 def test_binary_in_csv_is_hexadecimal(engine, columns):
     create(engine, "b VARBINARY, given VARBINARY")

@@ -187,7 +187,7 @@ void front_load_begin(void *arg, struct http_req *r)
 	else
 		front_answer(r, 200,
 		             json_pack("{s:i, s:I, s:s, s:s, s:O, s:O, s:O*, s:O*, s:O*, s:O*, "
-		                       "s:O*, s:O*, s:O*, s:b}",
+		                       "s:O*, s:O*, s:O*, s:O*, s:b}",
 		                       "v", RPC_VERSION, "txn", (json_int_t)b.txn, "label", b.label,
 		                       "query", b.query, "columns", b.columns, "output", b.output,
 		                       "expressions", json_object_get(answer, "expressions"),
@@ -196,7 +196,8 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       json_object_get(answer, "overflow_checks"), "strict_checks",
 		                       json_object_get(answer, "strict_checks"), "checked",
 		                       json_object_get(answer, "checked"), "checked_where",
-		                       json_object_get(answer, "checked_where"), "updates",
+		                       json_object_get(answer, "checked_where"), "replaces",
+		                       json_object_get(answer, "replaces"), "updates",
 		                       f->config.update != NULL));
 }
 
