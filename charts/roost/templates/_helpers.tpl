@@ -110,26 +110,11 @@ with a cluster leaves them to another release that owns the operator's ClusterRo
 {{- end }}
 {{- end -}}
 
-{{/*
-Whether the cluster may run roost/engine:dev, the default before 0.3.0. Offline, where even a list is empty, it may wherever the CRD
-exists: Argo CD passes the API versions.
-*/}}
-{{- define "roost.mayRunDevImage" -}}
-{{- if not (.Capabilities.APIVersions.Has "starrocks.com/v1") }}
-{{- else if $live := lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace .Values.cluster.name }}
-{{- range list "starRocksFeSpec" "starRocksBeSpec" "starRocksCnSpec" }}
-{{- if eq (dig "spec" . "image" "" $live) "roost/engine:dev" }}true{{ end }}
-{{- end }}
-{{- else if not (lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace "") }}true
-{{- end }}
-{{- end -}}
-
 {{/* Called with a list of the root and "operator" or "engine". */}}
 {{- define "roost.image" -}}
 {{- $root := first . }}
 {{- $image := $root.Values.image }}
 {{- if get $image (last .) }}{{ get $image (last .) }}
-{{- else if and (eq (last .) "engine") (not $image.registry) (include "roost.mayRunDevImage" $root) }}roost/engine:dev
 {{- else }}{{ $image.registry | default "localhost" | trimSuffix "/" }}/roost/{{ last . }}:{{ $root.Chart.AppVersion }}
 {{- end }}
 {{- end -}}

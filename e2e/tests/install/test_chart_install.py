@@ -137,9 +137,9 @@ def test_two_clusters_share_no_object_and_no_pool():
                 and all(taint in pod["tolerations"] for taint in node["spec"]["taints"])] == [f"{cluster}-{role}"]
 
 
-def test_argo_cd_keeps_the_engine_image_the_storage_class_and_the_nodes():
+def test_argo_cd_gets_no_public_image_and_keeps_the_storage_class_and_the_nodes():
     text = template("--api-versions=starrocks.com/v1", cluster={"enabled": True})
-    assert set(re.findall(r"image: (\S*engine\S*)", text)) == {"roost/engine:dev"}
+    assert set(re.findall(r"image: (\S*engine):", text)) == {"localhost/roost/engine"}
     docs = eks()
     be = docs["StarRocksCluster", "analytics"]["starRocksBeSpec"]
     assert be["storageVolumes"][0]["storageClassName"] == "roost-gp3-500" and ("StorageClass", "roost-gp3-500") in docs
