@@ -3,6 +3,7 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/calendar.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
@@ -24,7 +25,8 @@ static bool text_converts(struct str text, struct types_type to)
 		return types_time_of(text, &micros);
 	if (to.kind == TYPES_BOOLEAN)
 		return types_bool_of(text, &truth) || types_real_of(text, &real);
-	return !(types_is_numeric(to) || to.kind == TYPES_DECIMAL256) || types_real_of(text, &real);
+	return !(types_is_numeric(to) || to.kind == TYPES_DECIMAL256) ||
+	       types_real_of(text, &real) || types_big_parse(text, &(struct types_big){ 0 });
 }
 
 static int stop_at_variable(void *count, json_t *node, struct err *err)
