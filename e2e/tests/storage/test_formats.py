@@ -91,6 +91,10 @@ def test_engine_data(folder, catalog):
                 assert "EXTERNAL GROUP 'finance'" in str(e.sql("SHOW GRANTS FOR bi"))
                 assert "roost_nested_groups" in str(e.sql("SHOW CREATE GROUP PROVIDER teams"))
                 assert [e.admits_holder(sub) for sub in ("second", "first")] == [False, True]
+            if int(folder.name) >= 21:
+                assert e.sql("SELECT * FROM shop.guarded__dbt_tmp", user="ann", password="plum 7") == ((1, "s"),)
+                assert e.stream_load("labelled", "once", "1\n", password=e.password, label="moved")["Status"] == "Label Already Exists"
+                assert e.scalar("SELECT @@roost_driver_transactions") == 1
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")
