@@ -68,7 +68,7 @@ def test_other_uses_of_a_time_keep_their_precision(shop, bucket):
     assert results[0] == results[1]
 
 
-@pytest.mark.parametrize("bound", ["-9223372036854775808", "CAST('-inf' AS DOUBLE)", "-1e308 * 10"])
+@pytest.mark.parametrize("bound", ["-9223372036854775808", "TRY_CAST('-inf' AS DOUBLE)", "-1e308 * 10"])
 def test_extreme_constants_have_a_plan(shop, bound):
     assert shop.path(f"SELECT store, count(*) FROM sales WHERE CAST(k AS BIGINT) * 2 > {bound} OR units = 1 GROUP BY 1") == USED
 
