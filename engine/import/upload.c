@@ -105,23 +105,42 @@ static void add_date_check(const struct import *im, bool ordered, struct buf *ou
 	(void)buf_adds(out, "])),");
 }
 
+/* The server needs four digits for the year, which comes first in the value of `text`. */
+static void add_century(const char *text, struct buf *out)
+{
+	(void)buf_addf(out,
+	               "regexp_replace(regexp_replace(%s,'^ *([0-6][0-9][-./])','20\\\\1'),"
+	               "'^ *([7-9][0-9][-./])','19\\\\1')",
+	               text);
+}
+
 /* Only the server sees the strings of a Parquet file, and it reads the year first. Load expressions move the year there. */
 static void add_date_expressions(const struct import *im, struct buf *out)
 {
 	const unsigned orders = READ_DATE & ~im->job->options.excluded;
 	const bool ordered = orders != READ_DATE;
-	for (size_t i = 0, n = 0; orders != READ_YMD && i < im->columns.n; i++) {
-		if (!im->columns.v[i].text_dates || (n && !ordered))
+	for (size_t i = 0, n = 0; im->target && i < im->columns.n; i++) {
+		const struct import_column *c = &im->columns.v[i];
+		const bool is_unconverted =
+			c->stored_as_date && c->type == IMPORT_STRING && c->outlier;
+		if (orders == READ_YMD && (c->text_dates || is_unconverted)) {
+			(void)buf_addf(out, ",%s=", c->quoted);
+			add_century(c->quoted, out);
 			continue;
-		const char *name = im->columns.v[i].quoted;
-		(void)buf_addf(out, ",%s=coalesce(", name);
+		}
+		if (!c->text_dates || (n && !ordered))
+			continue;
+		(void)buf_addf(out, ",%s=coalesce(", c->quoted);
 		if (!n++)
 			add_date_check(im, ordered, out);
+		autofree char *moved =
+			xasprintf("regexp_replace(%s,'" YEAR_LAST "','\\\\3-%s\\\\4')", c->quoted,
+		                  orders == READ_DMY ? "\\\\2-\\\\1" : "\\\\1-\\\\2");
 		if (ordered)
-			(void)buf_addf(out, "regexp_replace(%s,'" YEAR_LAST "','\\\\3-%s\\\\4'))",
-			               name, orders == READ_DMY ? "\\\\2-\\\\1" : "\\\\1-\\\\2");
+			add_century(moved, out);
 		else
-			(void)buf_addf(out, "%s)", name);
+			(void)buf_adds(out, c->quoted);
+		(void)buf_addc(out, ')');
 	}
 }
 
