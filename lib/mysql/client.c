@@ -210,6 +210,8 @@ static int open_at(const struct mysqlc_address *a, const char *at, bool tls, str
 	if (!c->m)
 		return err_set(err, -ENOMEM, "%s: out of memory", what);
 	set_options(c->m);
+	if (a->attribute && mysql_options4(c->m, MYSQL_OPT_CONNECT_ATTR_ADD, a->attribute, "1"))
+		return err_set(err, -ENOMEM, "%s: out of memory", what);
 	if (tls)
 		encrypt_unverified(c, by);
 	if (a->tls_ca && set_tls(c, a->tls_ca, err) < 0)

@@ -29,6 +29,7 @@ struct mysqlc_address {
 	bool (*should_stop)(void *arg);
 	void *arg;
 	enum { MYSQLC_TLS_DEFAULT, MYSQLC_TLS_PREFERRED, MYSQLC_TLS_REQUIRED } tls; /* unverified */
+	const char *attribute; /* The name of a connection attribute to send, or NULL. */
 };
 int mysqlc_open(const struct mysqlc_address *a, struct deadline by, struct mysqlc **ret,
                 struct err *err);

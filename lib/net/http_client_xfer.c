@@ -9,6 +9,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/fd_bundle.h"
 #include "lib/base/mem.h"
+#include "lib/net/socket_owner.h"
 
 enum {
 	BODY_MAX_DEFAULT = 1024 * 1024,
@@ -347,7 +348,7 @@ static bool has_header(const struct http_call *call, const char *name)
 
 static int set_headers(struct http_xfer *x, struct err *err)
 {
-	int rc = 0;
+	int rc = x->call.external ? add_header(x, HTTP_OTHER_USER ": 1", err) : 0;
 	for (const char *const *h = x->call.headers; h && *h && rc == 0; h++)
 		rc = add_header(x, *h, err);
 	if (rc == 0 && x->call.bearer) {

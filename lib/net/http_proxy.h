@@ -7,12 +7,11 @@
 
 #include "lib/net/http_client.h"
 #include "lib/net/http_server.h"
+#include "lib/net/socket_owner.h"
 
 /* With a valid bearer token in HTTP_RELAY, HTTP_PEER replaces the address that http_req_peer() returns. */
 #define HTTP_PEER "X-Roost-Peer"
 #define HTTP_RELAY "X-Roost-Relay"
-/* A relay adds this header unless http_req_is_own_user() holds for its client. */
-#define HTTP_OTHER_USER "X-Roost-Other-User"
 
 /* What `choose` is given, and fills in. */
 struct http_proxy_choice {

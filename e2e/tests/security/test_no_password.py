@@ -75,6 +75,25 @@ def test_a_worker_applies_the_rule_too(engine):
     assert '"OK"' in curl(0, port, "/api/transaction/rollback", *transaction)
 
 
+@pytest.mark.parametrize("fe", [0, 1], ids=["leader", "follower"])
+def test_a_jdbc_catalog_is_not_the_owner(engine, fe):
+    query = engine.fe_ports[fe][2]
+    engine.sql(f"CREATE EXTERNAL CATALOG jdbc{fe} PROPERTIES ('type' = 'jdbc', 'jdbc_uri' = 'jdbc:mysql://127.0.0.1:{query}', "
+               "'user' = 'root', 'password' = '')")
+    with pytest.raises(pymysql.MySQLError, match="own system user"):
+        engine.sql(f"SELECT * FROM jdbc{fe}.d.t")
+    engine.sql(f"ALTER CATALOG jdbc{fe} SET ('user' = 'ann', 'password' = 'plum')")
+    assert engine.sql(f"SELECT count(*) FROM jdbc{fe}.d.t") == engine.sql("SELECT count(*) FROM d.t")
+
+
+def test_a_rest_catalog_is_not_the_owner(engine):
+    http = engine.fe_ports[0][0]
+    engine.sql("CREATE EXTERNAL CATALOG rest PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'rest', "
+               f"'uri' = 'http://127.0.0.1:{http}/api/roost/ui?', 'header.Authorization' = 'Basic cm9vdDo=')")
+    with pytest.raises(pymysql.MySQLError, match=r"401|own system user"):
+        engine.sql("SHOW DATABASES FROM rest")
+
+
 def test_in_a_pod_only_root_is_exempt():
     need_privileges()
     pod = Cluster(fes=1, be=0)

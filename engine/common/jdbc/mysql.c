@@ -4,6 +4,7 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 #include "lib/mysql/client.h"
+#include "lib/net/socket_owner.h"
 
 enum { CA_BYTES_MAX = 4 * 1024 * 1024, KILL_MS = 3000 };
 
@@ -56,6 +57,7 @@ int jdbc_run_mysql(const struct jdbc_query *q, const struct jdbc_uri *uri, struc
 		.tls_ca = verifies ? buf_cstr(&ca) : NULL,
 		.should_stop = q->should_stop,
 		.arg = q->stop_arg,
+		.attribute = HTTP_OTHER_USER,
 		.tls = uri->tls == JDBC_DISABLE  ? MYSQLC_TLS_DEFAULT
 		       : uri->tls == JDBC_PREFER ? MYSQLC_TLS_PREFERRED
 		                                 : MYSQLC_TLS_REQUIRED,

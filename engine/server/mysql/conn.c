@@ -62,6 +62,7 @@ static int handshake(struct wire_conn *c, bool *ret_tell, struct err *err)
 	autofree char *user = str_dup(hello.user);
 	autofree char *db = str_dup(hello.db);
 	c->only_sha2 = hello.only_sha2;
+	c->own_user &= !hello.other_user;
 	c->opened_clear = str_eqs(hello.plugin, "mysql_clear_password");
 	bool native = !(hello.caps & WIRE_CAP_PLUGIN_AUTH) || !hello.plugin.len ||
 	              str_eqs(hello.plugin, WIRE_NATIVE);

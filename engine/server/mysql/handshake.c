@@ -5,6 +5,7 @@
 #include "engine/sql/result/sink.h"
 #include "engine/server/mysql/packet.h"
 #include "engine/server/mysql/sha2.h"
+#include "lib/net/socket_owner.h"
 
 enum { NAME_MAX_ = 255 };
 
@@ -42,24 +43,26 @@ static int check_names(const struct wire_hello *h, struct err *err)
 	return 0;
 }
 
+static struct str attribute(struct str attributes, const char *name)
+{
+	struct wire_cursor all = wire_cursor_of(attributes);
+	while (!all.bad && wire_left(&all)) {
+		const struct str key = wire_get_lenstr(&all), value = wire_get_lenstr(&all);
+		if (str_eqs(key, name))
+			return value;
+	}
+	return STR_LIT("");
+}
+
 /* Whether the attributes are those of MySQL's own library since 9, which has no mysql_native_password at hand. Its connectors
  * bring that along and say their name; other libraries have it as well. */
-static bool is_mysql_9(struct wire_cursor *c)
+static bool is_mysql_9(struct str attributes)
 {
 	enum { FIRST_MAJOR = 9 };
-	bool library = false, connector = false;
-	struct str version = { "", 0 }, major = { "", 0 };
-	struct wire_cursor all = wire_cursor_of(wire_get_lenstr(c));
-	while (!all.bad && wire_left(&all)) {
-		struct str key = wire_get_lenstr(&all), value = wire_get_lenstr(&all);
-		library = library || (str_eqs(key, "_client_name") && str_eqs(value, "libmysql"));
-		connector = connector || str_eqs(key, "_connector_name");
-		if (str_eqs(key, "_client_version"))
-			version = value;
-	}
-	c->bad = false; /* nothing else depends on them */
+	struct str version = attribute(attributes, "_client_version"), major = { "", 0 };
 	int64_t n = 0;
-	return library && !connector && str_split(&version, '.', &major) &&
+	return str_eqs(attribute(attributes, "_client_name"), "libmysql") &&
+	       !attribute(attributes, "_connector_name").len && str_split(&version, '.', &major) &&
 	       str_to_i64(major, &n) == 0 && n >= FIRST_MAJOR;
 }
 
@@ -97,8 +100,10 @@ int wire_parse_hello(struct str payload, struct wire_hello *ret, struct err *err
 	}
 	if (c.bad)
 		return err_set(err, -EPROTO, "Bad handshake: the packet is cut short");
-	h.only_sha2 =
-		str_eqs(h.plugin, WIRE_SHA2) && caps & WIRE_CAP_CONNECT_ATTRS && is_mysql_9(&c);
+	const struct str attributes =
+		caps & WIRE_CAP_CONNECT_ATTRS ? wire_get_lenstr(&c) : STR_LIT("");
+	h.only_sha2 = str_eqs(h.plugin, WIRE_SHA2) && is_mysql_9(attributes);
+	h.other_user = attribute(attributes, HTTP_OTHER_USER).len > 0;
 	h.caps = caps & (uint32_t)WIRE_CAPS;
 	*ret = h;
 	return check_names(ret, err);

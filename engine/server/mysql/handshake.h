@@ -49,7 +49,8 @@ struct wire_hello {
 	uint32_t caps; /* of both sides */
 	uint8_t collation;
 	struct str user, db, plugin, auth;
-	bool only_sha2; /* it opens with caching_sha2_password and has no mysql_native_password */
+	bool only_sha2;  /* it opens with caching_sha2_password and has no mysql_native_password */
+	bool other_user; /* It has the attribute HTTP_OTHER_USER. */
 };
 
 void wire_put_greeting(struct buf *out, const char *version, uint32_t connection_id,
