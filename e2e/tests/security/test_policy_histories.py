@@ -392,6 +392,18 @@ def test_the_temporary_tables_of_dbt_follow_their_model(pay, t):
     assert pay.seen(f"{t}__dbt_other") == PERMITTED
 
 
+@pytest.mark.parametrize("name", ["staff", "staff__dbt_tmp"])
+def test_a_new_table_is_protected_under_a_second_catalog(pay, name):
+    e = pay.engine
+    pay.protect("lake.~.staff")
+    pay(f"CREATE EXTERNAL CATALOG ~_same PROPERTIES ({properties(e.keys | e.glue_keys)})",
+        "CREATE EXTERNAL CATALOG ~_other PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+        f"'iceberg.catalog.warehouse' = 's3://lake/~_other', {properties(e.keys)})", "CREATE DATABASE ~_other.~",
+        f"DROP TABLE IF EXISTS ~_same.~.{name}", *(f"CREATE TABLE ~_{catalog}.~.{name} AS {RAW}" for catalog in ("same", "other")))
+    assert pay.seen(f"~_same.~.{name}") == PERMITTED
+    assert pay.seen(f"~_same.~.{name}", "root") == pay.seen(f"~_other.~.{name}") == ALL
+
+
 def test_an_iceberg_model_keeps_its_grants_when_dbt_rebuilds_it(pay):
     pay.protect("lake.~.model")
     pay(DETACH.format("lake.~.model"), "CREATE USER ~", "GRANT USAGE ON CATALOG lake TO ~")

@@ -1,13 +1,15 @@
 #include "engine/catalog/state/access/identity.h"
 
 #include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/external.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "lib/data/json.h"
 
 struct wanted {
 	const char *key; /* The table's own definition has this name. */
 	const char *id, *location;
-	const json_t *paths; /* Any location that contains one of these matches. */
+	const json_t *paths;   /* Any location that contains one of these matches. */
+	const char *db, *name; /* If set, only namesakes in other catalogs match. */
 };
 
 static bool contains_any(json_t *identities, const json_t *paths)
@@ -37,11 +39,23 @@ bool meta_is_dbt_model_of(const char *model, const char *temporary)
 	       str_starts(str_of(temporary + strlen(model)), META_DBT_INFIX);
 }
 
+static bool is_namesake(const char *key, const json_t *is, const struct wanted *w)
+{
+	const char *db = data_text(is, "database");
+	if (str_eq(meta_catalog_name(db), meta_catalog_name(w->db)) ||
+	    !str_caseeqs(str_of(meta_db_name(db)), meta_db_name(w->db)))
+		return false;
+	autofree char *there = meta_external_policies_key(db, w->name);
+	return strcmp(key, there) == 0 || meta_is_dbt_model_of(key, there);
+}
+
 static bool protects(const char *key, const json_t *is, const struct wanted *w)
 {
 	json_t *identities = json_object_get(is, "identities");
 	if (strcmp(key, w->key) == 0 || !json_array_size(json_object_get(is, "policies")))
 		return false;
+	if (w->name)
+		return is_namesake(key, is, w);
 	if (meta_is_dbt_model_of(key, w->key))
 		return true;
 	if (!identities)
@@ -73,10 +87,15 @@ json_t *meta_protecting_names(struct meta *m, const char *db, const char *name, 
 	autofree char *key = meta_external_policies_key(db, name);
 	_cleanup_json_ json_t *paths =
 		strcmp(id, location) == 0 ? json_pack("[s]", location) : NULL;
-	return find_names(m, &(struct wanted){ key, id, location, paths });
+	return find_names(m, &(struct wanted){ key, id, location, .paths = paths });
+}
+
+json_t *meta_protected_namesakes(struct meta *m, const char *db, const char *name)
+{
+	return find_names(m, &(struct wanted){ .key = "", .db = db, .name = name });
 }
 
 json_t *meta_names_protecting_files(struct meta *m, const json_t *files)
 {
-	return find_names(m, &(struct wanted){ "", "", "", files });
+	return find_names(m, &(struct wanted){ "", "", "", .paths = files });
 }

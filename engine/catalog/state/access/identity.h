@@ -14,5 +14,7 @@ bool meta_is_dbt_model_of(const char *model, const char *temporary);
 /* Returns a new array [{db, name}…] of the other names that protect the table: those with its identity, and its dbt model. */
 json_t *meta_protecting_names(struct meta *m, const char *db, const char *name, const char *id,
                               const char *location);
+/* Returns a new array of the names that protect the same database and table name in other catalogs, which may share the metastore. */
+json_t *meta_protected_namesakes(struct meta *m, const char *db, const char *name);
 /* Returns a new array of the names whose locations contain one of the files: ["bucket/key"…]. */
 json_t *meta_names_protecting_files(struct meta *m, const json_t *files);
