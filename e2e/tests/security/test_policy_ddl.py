@@ -198,7 +198,7 @@ def test_operations_outside_the_binder(root, user):
         return root.engine.stream_load(root.db, "t", "2\tDE\tmine\n", user=who.user)
 
     assert "row access policy" in load(user)["Message"]
-    assert load(root)["Status"] == "Success"
+    assert "row access policy" in load(root)["Message"]
     root("GRANT loader TO ~")
     assert load(user)["Status"] == "Success"
     user(*statements)
@@ -225,7 +225,8 @@ def test_listings_do_not_depend_on_hidden_rows(root, user):
                 "SELECT * FROM _statistics_.column_statistics", "SELECT table_rows FROM information_schema.materialized_views",
                 *(f"SELECT * FROM information_schema.{name}" for name in ("tables", "partitions_meta", "be_tablets", "be_txns", "loads"))]
     before = {(who, listing): who(listing) for who in (root, user) for listing in listings}
-    assert root.engine.stream_load(root.db, "t", "3\tIT\tthree\n")["Status"] == "Success"
+    root("CREATE USER ~_etl DEFAULT ROLE db_admin, loader")
+    assert root.engine.stream_load(root.db, "t", "3\tIT\tthree\n", user=f"{root.db}_etl")["Status"] == "Success"
     root("REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ANALYZE TABLE t", "ANALYZE TABLE v")
     assert [listing for (who, listing), rows in before.items() if (who(listing) == rows) != (who is user)] == []
     user.fails("SHOW PARTITIONS FROM v", "1142")

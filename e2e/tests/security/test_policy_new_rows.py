@@ -98,6 +98,13 @@ def test_stream_load(engine):
     assert t.rows() == (*STORED, (3, "DE"))
 
 
+def test_an_administrators_load_cannot_change_a_hidden_row(engine):
+    t = Table(engine, "(id INT, entity STRING, amount INT) PRIMARY KEY (id)")
+    for user, status, amount in ("mia", "Fail", None), ("root", "Success", 7):
+        assert engine.stream_load("d", t.short, "2\t7\n", user=user, partial_update="true", columns="id, amount")["Status"] == status
+        assert engine.sql(f"SELECT amount FROM {t.name} WHERE id = 2") == ((amount,),)
+
+
 def test_a_load_job(engine):
     t = Table(engine)
     engine.s3.put_object(Bucket="lake", Key="upload/rows.csv", Body=b"3\tDE\n4\tFR\n")

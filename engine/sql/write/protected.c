@@ -105,8 +105,10 @@ int sql_protected_load(struct sql_session *s, const char *db, const char *name, 
 			      *policies = NULL;
 	if (!columns)
 		return 0;
-	if (keyed)
-		return sql_protected_read(s, db, name, err);
+	if (keyed) /* As with INSERT, not even an administrator may change a hidden row. */
+		return sql_policy_unrestricted(s, db, name, SQL_POLICY_ROWS, err) < 0
+		               ? err->code
+		               : sql_protected_read(s, db, name, err);
 	const struct sql_query_context cx = sql_policy_context(s);
 	return sql_policy_restrictions(&cx, db, name, &policies, err) < 0
 	               ? err->code
