@@ -332,7 +332,8 @@ def test_a_swap_elsewhere_does_not_lift_the_policies_of_a_name(pay):
     pay.protect("staff")
     pay("CREATE DATABASE ~own", "CREATE TABLE ~own.open LIKE staff", "CREATE TABLE ~own.staff LIKE raw",
         "ALTER TABLE ~own.open SWAP WITH staff", "DROP TABLE staff", "CREATE TABLE staff LIKE ~own.staff", "CREATE TABLE open LIKE raw",
-        "DROP TABLE staff", f"CREATE TABLE staff AS {RAW}", user="mia")
+        "DROP TABLE staff", user="mia")
+    pay(f"CREATE TABLE staff AS {RAW}")
     assert pay.seen("staff") == PERMITTED
 
 

@@ -75,6 +75,19 @@ def test_updates(engine, db, key):
     assert t.rows() == ((2, "FR"),)
 
 
+@pytest.mark.parametrize(("suffix", "key"), [("", ""), ("", "PRIMARY KEY (id)"), ("__dbt_tmp", "")])
+def test_create_table_as_under_a_protected_name(engine, suffix, key):
+    t = Table(engine)
+    t.name += suffix
+    t.write("DROP TABLE IF EXISTS {t}")
+    create = "CREATE TABLE {t} " + key + " AS SELECT 3 id, '{0}' entity"
+    t.refuses(create, "FR")
+    for user, entity in ("mia", "DE"), ("root", "FR"):
+        engine.sql(create.format(entity, t=t.name), user=user)
+        assert t.rows() == ((3, entity),)
+        t.write("DROP TABLE {t}")
+
+
 def test_defaults_and_generated_columns_are_checked(engine):
     t = Table(engine, "(id INT, entity STRING DEFAULT 'FR', country STRING AS left(entity, 2))", on="country")
     t.refuses("INSERT INTO {t} (id) VALUES (3)")

@@ -157,7 +157,8 @@ def test_a_standard_sql_view_of_level_17_keeps_its_meaning(_, sql):
 
 @on_sample(18)
 def test_the_policies_of_level_18_are_migrated(e, sql):
-    sql("CREATE TABLE dropped AS SELECT 1 k UNION ALL SELECT 2")
+    sql("CREATE TABLE filled AS SELECT 1 k UNION ALL SELECT 2")  # The policy restricts root too.
+    sql("ALTER TABLE filled RENAME dropped")
     e.kill("fe")
     e.back("fe")
     e.wait_alive()

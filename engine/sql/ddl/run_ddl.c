@@ -27,6 +27,7 @@
 #include "engine/sql/session/binding.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/insert_mode.h"
+#include "engine/sql/query/policy/new_rows.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -369,6 +370,19 @@ static void apply_overflows(struct sql_query_context *cx, const struct sql_bindi
 	cx->fitting = b ? b->history.fitting : (struct bind_fitting){ 0 };
 }
 
+struct heritage {
+	const char *name;
+	json_t *policies;
+};
+
+static int guard_heritage(void *arg, const struct sql_query_context *cx,
+                          const struct meta_txn_begun *txn, struct sql_insert *in, struct err *err)
+{
+	const struct heritage *h = arg;
+	(void)in;
+	return sql_policy_guard_output(cx, h->policies, h->name, txn->output, err);
+}
+
 static int fill(struct sql_session *s, const struct sql_statement *st, const char *db,
                 const char *name, uint64_t *ret_rows, struct err *err)
 {
@@ -381,8 +395,15 @@ static int fill(struct sql_session *s, const struct sql_statement *st, const cha
 	cx.rewrites = sql_session_rewrites(s);
 	cx.modes |= sql_strict_mode(s);
 	apply_overflows(&cx, s->binding);
-	return sql_query_insert(&cx, &(struct sql_insert){ db, name, .query = c->query }, ret_rows,
-	                        err);
+	/* The table inherits policies only when it gets its name, after it has been filled. */
+	_cleanup_json_ json_t *inherited = NULL;
+	if (sql_policy_heritage(&cx, db, name, st->name, &inherited, err) < 0)
+		return err->code;
+	struct heritage h = { st->name, inherited };
+	const struct sql_insert insert = { db, name, .query = c->query,
+		                           .compose = inherited ? guard_heritage : NULL,
+		                           .arg = &h };
+	return sql_query_insert(&cx, &insert, ret_rows, err);
 }
 
 /* Creates the table as `name`, fills it, and only then gives it the statement's name. */

@@ -5,6 +5,7 @@
 #include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/state.h"
 #include "lib/data/json.h"
 
@@ -173,6 +174,22 @@ void meta_attachment_lend(json_t *attachment, const char *temporary, const char 
 	(void)json_object_del(attachment, "moved");
 	json_object_update_new(
 		attachment, json_pack("{s:b, s:[s,s]}", "inherited", 1, "swap", temporary, model));
+}
+
+json_t *meta_name_heritage(struct meta *m, const struct meta_table *t, const char *name)
+{
+	struct meta_state *s = &m->state;
+	autofree char *own_name = xstrdup(name);
+	struct meta_table heir = *t;
+	heir.name = own_name;
+	heir.policies = NULL;
+	if (s->level >= META_LEVEL_21)
+		inherit_from_model(s, &heir);
+	_cleanup_json_ json_t *left = json_deep_copy(
+				      json_object_get(find(s, t->db, name), "policies")),
+			      *more = bequest(s, &heir, left);
+	inherit(&heir, more);
+	return heir.policies;
 }
 
 void meta_name_occupy(struct meta_state *s, struct meta_table *t)

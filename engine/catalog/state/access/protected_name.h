@@ -16,6 +16,8 @@
 char *meta_protected_name_key(const char *db, const char *name);
 /* Makes a copy of a model's attachment that of one of dbt's temporary tables. The call needs no lock. */
 void meta_attachment_lend(json_t *attachment, const char *temporary, const char *model);
+/* Returns a new array of the attachments that t would inherit with this name, or NULL. */
+json_t *meta_name_heritage(struct meta *m, const struct meta_table *t, const char *name);
 
 /* Commands call the following functions. This one protects a name, and must run before its table loses it. A NULL name means all names in the
  * database. */

@@ -1,5 +1,6 @@
 #include "engine/sql/query/policy/new_rows.h"
 
+#include "engine/catalog/state/access/protected_name.h"
 #include "engine/common/exec/row_checks.h"
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
@@ -116,6 +117,32 @@ int sql_policy_guard_output(const struct sql_query_context *cx, const json_t *po
 		                 data_get(output, "lake.fields"), zone_of(cx) };
 	if (compile_all(cx, policies, table, &row, &checks, err) < 0)
 		return err->code;
+	DATA_EACH(earlier, exec_row_checks(output))
+		json_array_append(checks, earlier);
 	exec_set_row_checks(output, checks);
+	return 0;
+}
+
+int sql_policy_heritage(const struct sql_query_context *cx, const char *db, const char *table,
+                        const char *name, json_t **ret, struct err *err)
+{
+	struct meta *m = cx->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, db, table);
+	_cleanup_json_ json_t *attachments = t ? meta_name_heritage(m, t, name) : NULL,
+			      *policies = NULL, *restricting = json_array();
+	const int rc = meta_policies_resolve(m, attachments, &policies, err);
+	meta_rdunlock(m);
+	if (rc < 0)
+		return rc;
+	DATA_EACH(policy, policies) {
+		if (json_object_get(policy, "column"))
+			continue;
+		if (sql_policy_resolve(&(struct sql_query){ .cx = cx, .err = err }, policy) < 0)
+			return err->code;
+		if (json_object_get(policy, "body"))
+			json_array_append(restricting, policy);
+	}
+	*ret = json_array_size(restricting) ? TAKE_PTR(restricting) : NULL;
 	return 0;
 }

@@ -13,3 +13,6 @@ int sql_policy_row_checks(const struct sql_query_context *cx, const json_t *poli
 /* Compiles them, and adds them to the output of a write. */
 int sql_policy_guard_output(const struct sql_query_context *cx, const json_t *policies,
                             const char *table, json_t *output, struct err *err);
+/* Returns the row access policies that will restrict the session once `table` has inherited them with `name`, or NULL. */
+int sql_policy_heritage(const struct sql_query_context *cx, const char *db, const char *table,
+                        const char *name, json_t **ret, struct err *err);
