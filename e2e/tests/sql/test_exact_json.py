@@ -101,7 +101,7 @@ def test_the_tokenizer_agrees_with_python(e):
     assert 300 < expected.count(None) < 1000
     e.sql("CREATE TABLE d.parsed (k INT, j JSON) DISTRIBUTED BY HASH(k) BUCKETS 1")
     body = "\n".join(json.dumps({"k": k, "s": s}) for k, s in enumerate(texts))
-    assert e.stream_load("d", "parsed", body, format="json", columns="k, s, j = parse_json(s)")["Status"] == "Success"
+    assert e.stream_load("d", "parsed", body, format="json", columns="k, s, j = TRY(parse_json(s))")["Status"] == "Success"
     assert [parse(j) for j, in e.sql("SELECT j FROM d.parsed ORDER BY k")] == expected
     for path in "a", "b", "a.c", "a.b.a":
         values = expected
