@@ -508,9 +508,14 @@ int bind_typed_condition(struct typed *t, json_t *e)
 
 static int conjunction(struct typed *t, json_t *e)
 {
+	const bool is_nested = t->in_conjunction, had_invalid_operand = t->has_invalid_operand;
 	int rc = 0;
+	t->in_conjunction = true;
 	DATA_EACH(part, json_object_get(e, "children"))
 		rc = rc < 0 ? rc : bind_typed_condition(t, part);
+	t->in_conjunction = is_nested;
+	if (rc == 0 && t->has_invalid_operand && !had_invalid_operand)
+		bind_typed_excuse(t, e);
 	return rc;
 }
 
@@ -574,7 +579,8 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 	const enum typed_place place = t->place;
 	t->place = bind_typed_place(e, place);
 	int rc = bind_typed_dialect(t, e, ret, value);
-	rc = ast_blame(e, t->err, t->has_invalid_operand ? t->err->code : rc);
+	const int blamed = ast_blame(e, t->err, t->has_invalid_operand ? t->err->code : rc);
+	rc = t->in_conjunction ? rc : blamed;
 	t->place = place;
 	t->widens_decimals = widens;
 	t->strict = strict;

@@ -6,10 +6,13 @@
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/parameter.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/strict.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -92,13 +95,24 @@ bool bind_typed_formats_date(const json_t *e)
 	return true;
 }
 
-/* The text of a constant expression, malloc'd; NULL for any other. Each costs a call of the FE's executor. */
-static char *computed(struct typed *t, json_t *e)
+/* Filters often have date_format(now(), '%Y%m'), which gives a number on any day. */
+static bool formats_number(const json_t *e)
 {
-	if (!t->catalog->compute || t->computed == COMPUTED_MAX ||
-	    ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) < 0 ||
-	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0) ||
-	    bind_typed_formats_date(e))
+	_cleanup_buf_ struct buf text = BUF_INIT(QUOTED_MAX);
+	return add_sample(e, 0, &text) && types_real_of(buf_str(&text), &(double){ 0 });
+}
+
+static bool is_computable(const struct typed *t, json_t *e)
+{
+	return t->catalog->compute && ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) == 0 &&
+	       (!t->call || ast_walk(e, stop_at_argument, NULL, NULL) == 0);
+}
+
+/* The text of a constant expression that may be no value of `to`, malloc'd; else NULL. Each costs a call of the FE's executor. */
+static char *computed(struct typed *t, json_t *e, struct types_type to)
+{
+	if (t->computed == COMPUTED_MAX || !is_computable(t, e) ||
+	    (types_is_time(to) ? bind_typed_formats_date(e) : formats_number(e)))
 		return NULL;
 	t->computed++;
 	return t->catalog->compute(t->catalog->files_arg, e);
@@ -168,13 +182,15 @@ static char *unconvertible(struct typed *t, json_t *e, struct types_type from, s
 		text = selected_date(t, e);
 	if (text)
 		return is_text && !text_converts(str_of(text), to) ? xstrdup(text) : NULL;
-	if (!types_is_time(to) || !(is_text || types_is_numeric(from)))
+	if (types_is_time(to) ? !is_text && !types_is_numeric(from)
+	                      : !is_text || t->place != TYPED_COMPARED ||
+	                                !(types_is_numeric(to) || types_is_decimal(to)))
 		return NULL;
 	if (ast_int(e, &number))
 		return types_time_of_number(number, &(int64_t){ 0 })
 		               ? NULL
 		               : xstrdup(plan_constant(e, "INTEGER"));
-	autofree char *value = computed(t, e);
+	autofree char *value = computed(t, e, to);
 	return !value || (is_text ? text_converts(str_of(value), to) : is_full_date(value))
 	               ? NULL
 	               : TAKE_PTR(value);
@@ -195,11 +211,42 @@ void bind_typed_warn_value(struct typed *t, const char *text, struct types_type 
 	autofree char *type = bind_typed_shown(to);
 	autofree char *message = xasprintf("Incorrect %s value: '%.*s%s'", type, (int)len, text,
 	                                   text[len] ? "..." : "");
-	if (t->place == TYPED_COMPARED && !t->has_invalid_operand) {
+	if (t->place == TYPED_COMPARED && !t->is_tried && !t->has_invalid_operand) {
 		(void)err_set(t->err, SQL_ERR(1525), "%s", message);
 		t->has_invalid_operand = true;
 	} else if (t->place == TYPED_ELSEWHERE && json_array_size(t->q->warnings) < WARNINGS_MAX) {
 		bind_typed_add_warning(t, message);
+	}
+}
+
+static int pin_parameter(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	(void)json_object_del(node, AST_PARAMETER);
+	return 0;
+}
+
+/* BI tools write an unused filter as ('ALL' = 'ALL' OR id = 'ALL'). */
+void bind_typed_excuse(struct typed *t, const json_t *conjunction)
+{
+	const char *decisive = data_is(conjunction, "type", "CONJUNCTION_OR") ? "true" : "false";
+	DATA_EACH(operand, json_object_get(conjunction, "children")) {
+		if (!is_computable(t, operand))
+			continue;
+		_cleanup_json_ json_t *truth = ast_new_cast(json_deep_copy(operand), "BOOLEAN"),
+				      *blamed = NULL;
+		autofree char *value = t->catalog->compute(t->catalog->files_arg, truth);
+		if (!str_eqs(str_of(value), decisive))
+			continue;
+		/* A cached plan must not serve values that decide nothing. */
+		(void)ast_walk(operand, pin_parameter, NULL, NULL);
+		DATA_EACH(part, json_object_get(conjunction, "children"))
+			plan_become(part, bind_without_checks(part));
+		(void)ast_blame_take(t->err, &blamed);
+		*t->err = (struct err)ERR_INIT;
+		t->has_invalid_operand = false;
+		return;
 	}
 }
 
