@@ -105,6 +105,13 @@ def test_a_partial_update_invents_no_value(engine):
     assert rows(engine) == [(1, 2, decimal.Decimal("2.50")), (2, 4, 0)]
 
 
+def test_a_partial_update_forgets_a_key_that_it_deletes(engine):
+    create(engine, "v INT, n INT DEFAULT '7'", "PRIMARY KEY (k)")
+    load(engine, "1\t1\t1\n2\t2\t2\n3\t3\t3\n")
+    load(engine, "1\t0\t1\n1\t9\t0\n1\t5\t0\n2\t9\t0\n2\t5\t0\n3\t5\t0\n3\t0\t1\n", partial_update="true", columns="k, v, __op")
+    assert rows(engine) == [(1, 5, 7), (2, 5, 2)]
+
+
 def test_labels_follow_a_renamed_database(engine):
     engine.sql("CREATE DATABASE draft")
     engine.sql("CREATE TABLE draft.t (k INT)")

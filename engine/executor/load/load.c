@@ -126,17 +126,21 @@ static void add_partition(const struct duck_load *l, struct buf *sql)
 	}
 }
 
-/* Keeps the row of each key with the greatest merge_condition. A delete is unconditional, and ends the comparison with earlier rows. */
-static void add_merge_condition(const struct duck_load *l, const char *column, bool deletes,
-                                struct buf *sql)
+/* Keeps the last row of each key, among those with the greatest merge_condition if `column` is not NULL. A delete is unconditional,
+ * and ends the comparison with earlier rows. */
+static void add_row_choice(const struct duck_load *l, const char *column, bool deletes,
+                           struct buf *sql)
 {
 	(void)buf_adds(sql, deletes ? ") QUALIFY row_number()" : " QUALIFY row_number()");
 	add_partition(l, sql);
 	(void)buf_adds(sql, " ORDER BY ");
 	if (deletes)
 		(void)buf_adds(sql, "sign(" DUCK_LOAD_ROW " - " LAST_DELETE ") DESC, ");
-	duck_ident(sql, column);
-	(void)buf_adds(sql, " DESC NULLS LAST, " DUCK_LOAD_ROW " DESC) = 1");
+	if (column) {
+		duck_ident(sql, column);
+		(void)buf_adds(sql, " DESC NULLS LAST, ");
+	}
+	(void)buf_adds(sql, DUCK_LOAD_ROW " DESC) = 1");
 }
 
 static void add_unique_check(const struct duck_load *l, struct buf *sql)
@@ -262,12 +266,13 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 	if (add_paths(l, err) < 0 || open_table(l, columns, err) < 0 || open_source(l, err) < 0)
 		return err->code;
 	const char *condition = data_get_str(options, "merge_condition");
-	const bool deletes = condition && l->table.op < l->table.n;
+	const bool updates = condition || data_get_bool(options, "unrouted", false),
+		   deletes = updates && l->table.op < l->table.n;
 	add_select_list(l, deletes, sql);
 	if (add_selected(l, columns, sql, err) < 0)
 		return err->code;
-	if (condition)
-		add_merge_condition(l, condition, deletes, sql);
+	if (condition || deletes)
+		add_row_choice(l, condition, deletes, sql);
 	else if (data_get_bool(options, "unique_keys", false) && data_get(options, "keys"))
 		add_unique_check(l, sql);
 	return 0;

@@ -259,7 +259,8 @@ static void write_query(const struct meta_table *t, struct completion *completio
 			add_name(out, "s.", c->name);
 			continue;
 		}
-		(void)buf_adds(out, "CASE WHEN ");
+		/* 2 marks a row that follows a delete of its key. */
+		(void)buf_adds(out, l->op ? "CASE WHEN s.`__op` = 2 OR " : "CASE WHEN ");
 		add_name(out, "t.", key);
 		(void)buf_adds(out, " IS NULL THEN CAST(");
 		add_missing(out, json_array_get(columns, i), l, completion->strict, first_id);

@@ -24,8 +24,9 @@ void node_load_cut(const struct node_load *l, struct node_cut *ret)
 /* Objects of one load have no key in common (engine/planner): what has one row a key goes to a bucket as a whole. */
 int64_t node_load_slice_bytes(const struct node_load *l)
 {
-	if (l->spec.condition || data_get_bool(l->spec.options, "unique_keys",
-	                                       false)) /* compares all versions of a key */
+	/* These compare all versions of a key. */
+	if (l->spec.condition || data_get_bool(l->update, "op", false) ||
+	    data_get_bool(l->spec.options, "unique_keys", false))
 		return INT64_MAX;
 	if (json_object_get(l->output, "merge") && !json_object_get(l->output, "tablets"))
 		return INT64_MAX;
