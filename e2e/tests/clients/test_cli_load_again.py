@@ -176,6 +176,16 @@ def test_a_table_with_keys_loses_no_row_or_value(engine, model):
     assert sorted(row[2] for row in rows(engine, f"{model}_k")) == ["four", "three", "two"]
 
 
+def test_rounding_merges_no_keys(engine):
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql("CREATE TABLE d.days (day DATE NOT NULL, n INT) PRIMARY KEY (day)")
+    content = "day,n\n2026-01-02 10:00:00,1\n2026-01-02 11:00:00,2\n"
+    assert "row 2 repeats the key of row 1" in load(engine, "days", content, "--round", status=1)
+    assert rows(engine, "days") == []
+    load(engine, "days", content.replace("02 11", "03 11"), "--round")
+    assert len(rows(engine, "days")) == 2
+
+
 def test_a_key_is_repeated_after_a_million_rows(engine):
     engine.sql("CREATE DATABASE IF NOT EXISTS d")
     engine.sql("CREATE TABLE d.long_keys (k INT NOT NULL) PRIMARY KEY (k)")
