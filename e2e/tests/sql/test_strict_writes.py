@@ -212,6 +212,9 @@ def test_float_column_refuses_a_literal_whose_cents_it_would_lose(sql):
     many = ", ".join(f"({i}, {i}.25e0)" for i in range(3000))
     for statement in ("INSERT INTO t (f) VALUES (1234567.89e0)", "INSERT INTO t VALUES (1, '-1234567.89', NULL)",
                       f"INSERT INTO t (id, f) VALUES {many}, (0, -1234567.89e0)",
+                      "INSERT INTO t (f) SELECT * FROM (VALUES (1234567.89)) v",
+                      "INSERT INTO t (id, f) SELECT b, a FROM (VALUES (1234567.89, 1)) v (a, b)",
+                      "INSERT INTO t (id, f) SELECT 1, v.a FROM (SELECT 1234567.89 AS a) v",
                       "INSERT INTO t (f) SELECT 1 UNION ALL SELECT 1234567.89", "UPDATE t SET f = 1234567.89 WHERE id = 1",
                       "MERGE INTO t USING staging s ON s.id = t.id WHEN MATCHED THEN UPDATE SET f = 1234567.89"):
         assert "1234567.9; change the column to DOUBLE or DECIMAL" in error(sql, statement)
@@ -275,3 +278,36 @@ def test_json_fraction_rounds_into_an_integer_column(sql):
     sql("INSERT INTO t SELECT parse_json(unnest) FROM TABLE(unnest(['-2.5', '2.9', '7', '9007199254740992.6', 'null']))")
     sql("INSERT INTO t VALUES (parse_json('0.5'))")
     assert sql("SELECT n FROM t ORDER BY n") == [(None,), (-3,), (1,), (3,), (7,), (9007199254740993,)]
+
+
+def test_fractions_round_inside_maps_and_structs(sql):
+    sql("CREATE TABLE t (id INT, m MAP<STRING, INT>, s STRUCT<x INT, y DOUBLE>, deep ARRAY<STRUCT<m MAP<INT, INT>>>)")
+    sql("INSERT INTO t VALUES (1, map{'a': 2.9}, row(-2.5, 0.5), [row(map{1.5: 2.5e0}), NULL]), (2, NULL, NULL, NULL)")
+    sql("INSERT INTO t (id, s) SELECT 3, named_struct('y', 0.5, 'x', 2.9)")
+    assert sql("SELECT m, s, deep FROM t ORDER BY id") == [
+        ('{"a":3}', '{"x":-3,"y":0.5}', '[{"m":{2:3}},null]'), (None, None, None), (None, '{"x":3,"y":0.5}', None)]
+
+
+def test_whole_number_beyond_bigint_fails(sql):
+    sql("CREATE TABLE t (n BIGINT)")
+    for function in ("floor", "ceil", "round"):
+        assert "for column n" in error(sql, f"INSERT INTO t SELECT {function}(1e30 * id) FROM staging")
+    sql("INSERT INTO t SELECT coalesce(TRY(floor(1e30 * id)), floor(id / 1e3)) FROM staging GROUP BY id, floor(id / 1e3)")
+    assert sql("SELECT DISTINCT n FROM t") == [(0,)]
+
+
+def test_partial_insert_invents_no_value(sql):
+    sql("CREATE TABLE t (id INT, v INT, net DECIMAL(9, 2) NOT NULL) PRIMARY KEY (id)")
+    sql("INSERT INTO t VALUES (1, 1, 2.50)")
+    sql("INSERT INTO t (id, v) VALUES (1, 2)")
+    assert "net" in error(sql, "INSERT INTO t (id, v) VALUES (1, 3), (2, 3)")
+    sql("INSERT /*+ SET_VAR(enable_insert_strict = false) */ INTO t (id, v) VALUES (2, 4)")
+    assert sql("SELECT * FROM t ORDER BY id") == [(1, 2, Decimal("2.50")), (2, 4, 0)]
+
+
+def test_cached_plan_of_an_unused_filter_serves_no_other_value(sql):
+    query = "SELECT count(*) > 0 FROM staging WHERE ('ALL' = '{}' OR id = 'ALL') AND id > {}"
+    for least in range(1, 9):
+        assert sql(query.format("ALL", least % 2)) == sql(query.format("ALL", -least)) == [(1,)]
+    assert "Incorrect int value" in error(sql, query.format("one", 0))
+    assert "Incorrect int value" in error(sql, query.format("one", -9))

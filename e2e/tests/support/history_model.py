@@ -30,7 +30,7 @@ class Definition(NamedTuple):
     partitioning: str = "none"  # automatic, range or list
     buckets: int = 1
     b_function: str = "MAX"  # or REPLACE; in an Aggregate table a is a SUM and x a MAX
-    b_default: bool = True  # or NOT NULL without one; either way a partial write of a new key stores 0
+    b_default: bool = True  # or NOT NULL without one, so that a partial write of a new key must set it
 
 
 class Table(NamedTuple):

@@ -194,8 +194,11 @@ class Statements:
         return self.write(d, "insert", f"INSERT INTO {d.name} {self.values(rows)}",
                           lambda db, schema: written(db[d.name], schema, "put", rows))
 
+    def patched_column(self, d: Definition) -> str:
+        return self.chance.choice("ab" if d.b_default else "b")
+
     def partial_insert(self, d: Definition) -> Operation:
-        rows, columns = self.rows(distinct=True), (self.chance.choice("ab"),)
+        rows, columns = self.rows(distinct=True), (self.patched_column(d),)
         return self.write(d, "partial insert", f"INSERT INTO {d.name} (k, p, {columns[0]}) {self.values(rows, columns)}",
                           lambda db, schema: written(db[d.name], schema, "patch", rows, columns=columns))
 
@@ -215,7 +218,7 @@ class Statements:
         _, name = self.pick((3, "", "load"), (2 * primary, "", "load with deletes"), (2 * primary, "partial", "partial load"),
                             (primary, "partial", "conditional load"), (primary, "partial", "partial conditional load"))
         partial, conditional, deletes = "partial" in name, "conditional" in name, "deletes" in name
-        columns = ("b" if conditional else self.chance.choice("ab"),) if partial else ()
+        columns = ("b" if conditional else self.patched_column(d),) if partial else ()
         rows = self.rows(distinct=partial or conditional)
         ops = [deletes and self.chance.random() < 0.5 for _ in rows]
         body = "".join(",".join(str(getattr(row, c)) for c in ("k", "p", *(columns or "ab"))).replace("None", "\\N")

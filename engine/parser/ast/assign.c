@@ -40,6 +40,41 @@ static json_t *rounded_json(json_t *e)
 	return ast_new_case(is_fraction, whole, e);
 }
 
+static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want);
+
+/* The item LEAF of an array, or the row of the fields of a struct or a map's entry LEAF, rounded. NULL if nothing changes.
+ * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
+static json_t *rounded_parts(const struct types_parts *from, const struct types_parts *to)
+{
+	_cleanup_json_ json_t *parts = json_array();
+	bool changes = false;
+	for (size_t i = 0; i < from->of.n; i++)
+		json_array_append_new(parts, from->shape == TYPES_ARRAY
+		                                     ? ast_new_parameter(LEAF)
+		                                     : ast_new_call2("struct_extract_at",
+		                                                     ast_new_parameter(LEAF),
+		                                                     ast_new_int((int64_t)i + 1)));
+	for (size_t i = 0, at = 0; i < to->of.n && types_pair(from, to, i, &at); i++) {
+		struct types_type have = types_parse(from->of.v[at].type);
+		if (have.kind == TYPES_DECIMAL256)
+			continue;
+		json_t *part = json_array_get(parts, at),
+		       *rounded =
+			       rounded_for(json_incref(part), &have, types_parse(to->of.v[i].type));
+		changes |= rounded != part;
+		json_array_set_new(parts, at, rounded);
+	}
+	if (!changes)
+		return NULL;
+	return from->shape == TYPES_ARRAY ? json_incref(json_array_get(parts, 0))
+	                                  : ast_new_function("row", TAKE_PTR(parts));
+}
+
+static json_t *each_leaf(json_t *list, json_t *body)
+{
+	return ast_new_call2("list_transform", list, ast_new_lambda(LEAF, body));
+}
+
 /* A cast would truncate the fraction that goes into an integer. e is stolen; *have becomes the type of the result.
  * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
 static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want)
@@ -54,20 +89,23 @@ static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type
 		return ast_new_call1("round", e);
 	if (have->kind == TYPES_JSON && types_is_integer(want))
 		return rounded_json(e);
-	if (!have->nested || !want.nested)
+	if (!have->nested || !want.nested || have->kind == TYPES_DECIMAL256 ||
+	    want.kind == TYPES_DECIMAL256)
 		return e;
 	_cleanup_types_parts_ struct types_parts from = types_split(have->nested, NULL),
 						 to = types_split(want.nested, NULL);
-	if (from.shape != TYPES_ARRAY || to.shape != TYPES_ARRAY)
+	json_t *body = rounded_parts(&from, &to);
+	if (!body)
 		return e;
-	struct types_type item = types_parse(from.of.v[0].type);
-	if (item.kind == TYPES_DECIMAL256)
-		return e;
-	_cleanup_json_ json_t *body =
-		rounded_for(ast_new_parameter(LEAF), &item, types_parse(to.of.v[0].type));
-	return ast_is(body, "COLUMN_REF")
-	               ? e
-	               : ast_new_call2("list_transform", e, ast_new_lambda(LEAF, TAKE_PTR(body)));
+	if (from.shape == TYPES_ARRAY)
+		return each_leaf(e, body);
+	if (from.shape == TYPES_MAP)
+		return ast_new_call1("map_from_entries",
+		                     each_leaf(ast_new_call1("map_entries", e), body));
+	_cleanup_json_ json_t *whole = ast_new_parameter(LEAF);
+	body = ast_new_case(ast_new_not_null(whole), body, ast_new_null());
+	return ast_new_call2("list_extract", each_leaf(ast_new_call1("list_pack", e), body),
+	                     ast_new_int(1));
 }
 
 json_t *plan_assign(json_t *value, struct types_type have, const char *type, const char *declared)

@@ -256,8 +256,11 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 		return false;
 	if (kind == TYPES_VARCHAR)
 		bind_convert(c->t, c->args[0], c->types[0], types_of(TYPES_DOUBLE));
-	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "BIGINT"));
+	const struct types_type real = types_of(TYPES_DOUBLE);
 	*ret = types_of(TYPES_BIGINT);
+	json_t *operand = bind_check_operand(c->t, c->args[0], real, *ret);
+	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "BIGINT"));
+	bind_check(c->t, c->e, operand, real, *ret);
 	return true;
 }
 

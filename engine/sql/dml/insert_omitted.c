@@ -48,7 +48,7 @@ bool sql_insert_is_partial(const struct meta_table *t, const struct sql_insert *
 	return omits;
 }
 
-/* The value for a new key. A partial update stores zero or an empty string where there is no default, as in StarRocks. */
+/* The value for a new key. A non-strict partial update stores zero or an empty string where there is no default, as in StarRocks. */
 static int new_value(const struct sql_insert_source *s, const struct meta_column *c, json_t **ret,
                      struct err *err)
 {
@@ -74,7 +74,8 @@ static int stored_or_new(const struct sql_insert_source *s, const struct meta_co
                          json_t **ret, struct err *err)
 {
 	json_t *fresh = NULL;
-	if (!c->default_text && c->nullable) {
+	/* A new key gets NULL, which fails a strict INSERT if the column is NOT NULL. */
+	if (!c->default_text && (c->nullable || !s->asked->lenient)) {
 		*ret = ast_new_column(STORED, c->name);
 		return 0;
 	}

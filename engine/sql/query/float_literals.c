@@ -63,6 +63,32 @@ static int check_list(const struct column *c, const json_t *list)
 	return 0;
 }
 
+/* The position of the column that a SELECT copies from all rows of its only derived table; SIZE_MAX if it does not. */
+static size_t copied_column(const json_t *select, size_t at)
+{
+	const json_t *items = json_object_get(select, "select_list"),
+		     *from = json_object_get(select, "from_table"),
+		     *names = json_object_get(json_array_get(items, at), "column_names");
+	if (!data_is(from, "type", "SUBQUERY") ||
+	    json_is_object(json_object_get(select, "where_clause")))
+		return SIZE_MAX;
+	if (json_array_size(items) == 1 && ast_is(json_array_get(items, 0), "STAR"))
+		return data_get(items, "0.exclude_list.0") ? SIZE_MAX : at;
+	if (!json_array_size(names))
+		return SIZE_MAX;
+	const struct str name = data_str(json_array_get(names, json_array_size(names) - 1));
+	DATA_EACH(alias, json_object_get(from, "column_name_alias"))
+		if (str_caseeq(data_str(alias), name))
+			return alias_at;
+	DATA_EACH(item, data_get(from, "subquery.node.select_list")) {
+		if (ast_is(item, "STAR"))
+			break;
+		if (str_caseeqs(name, ast_str(item, "alias")))
+			return item_at;
+	}
+	return SIZE_MAX;
+}
+
 /* node: a query or a table reference. The derived tables that Roost puts around a statement's values keep their positions.
  * NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth */
 static int check_node(const struct column *c, const json_t *node)
@@ -74,6 +100,10 @@ static int check_node(const struct column *c, const json_t *node)
 		return check_list(c, node);
 	if (data_is(node, "alias", SQL_INSERT_SOURCE) || data_is(node, "alias", SQL_CHANGE_MATCHED))
 		return check_node(c, data_get(node, "subquery.node"));
+	const size_t copied = copied_column(node, c->at);
+	if (copied != SIZE_MAX)
+		return check_node(&(struct column){ c->name, copied, c->err },
+		                  data_get(node, "from_table.subquery.node"));
 	DATA_EACH(item, json_object_get(node, "select_list")) {
 		if (ast_is(item, "STAR"))
 			break;
