@@ -9,6 +9,7 @@ import urllib.request
 import pymysql
 import pytest
 from engine_fixture import Engine
+from faults_fixture import outcome
 
 DAYS = 12
 LOCAL = "'replication_num' = '1'"
@@ -32,16 +33,6 @@ def session(engine):
             cursor.execute(sql)
             return sorted(cursor.fetchall(), key=repr)
         yield ask
-
-
-def outcome(ask, sql):
-    """The rows, or the error for an invalid constant."""
-    try:
-        return ask(sql)
-    except pymysql.MySQLError as error:
-        if error.args[0] != 1525:
-            raise
-        return error.args
 
 
 def counter(engine, name):

@@ -6,6 +6,7 @@ import urllib.request
 
 import pytest
 from engine_fixture import Engine
+from faults_fixture import outcome
 
 ROWS = 40000
 SOURCE = f"FROM TABLE(generate_series(1, {ROWS})) AS s(g)"
@@ -93,4 +94,4 @@ def test_a_cached_plan_holds_for_integers_of_any_length(engine, column):
         planned("SET roost_plan_seed = 1")
         for key in keys:
             query = f"SELECT count(*) FROM t WHERE {column} < {key}"
-            assert ask(query) == planned(query), query
+            assert outcome(ask, query) == outcome(planned, query), query

@@ -135,6 +135,16 @@ def refused(engine, statement, code):
     assert error.value.args[0] == code, (statement, error.value)
 
 
+def outcome(ask, sql):
+    """The rows, or the error for an invalid constant."""
+    try:
+        return ask(sql)
+    except pymysql.MySQLError as error:
+        if error.args[0] != 1525:
+            raise
+        return error.args
+
+
 def call(port, method, path, body=None, headers=None, timeout=PATIENCE):
     """One HTTP call on loopback: status, headers, text."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
