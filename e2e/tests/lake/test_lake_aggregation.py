@@ -178,7 +178,7 @@ def test_a_count_reads_no_column_and_a_member_no_other(lake):
 def test_ranges_share_the_query_cache(lake, by, kind, shared):
     name = f"glue.d.ranges{shared}{kind}"
     lake.sql(f"CREATE TABLE {name} PARTITION BY {by} AS SELECT range AS k, "
-             f"CAST(concat('2025-0', range % 5, '-', 1 + range // 5 % 2 * 14) AS {kind}) AS d FROM range(2000)")  # month 0 is NULL
+             f"TRY_CAST(concat('2025-0', range % 5, '-', 1 + range // 5 % 2 * 14) AS {kind}) AS d FROM range(2000)")  # month 0 is NULL
 
     def hits(where):
         sql = f"SELECT count(*), sum(k) FROM {name} WHERE {where}"

@@ -47,7 +47,8 @@ def test_a_partial_update_keeps_old_and_new_sketches(e, sql):
         sql(f"INSERT INTO {table} VALUES (1, 0, to_bitmap(1), DEFAULT, hll_hash(1))")
         query = f"SELECT v, b, d, hll_serialize(h) FROM {table} ORDER BY k"
         sketch = sql(query)[0][3]
-        assert e.stream_load("d", table, b"1\t1\n2\t2\n", password=e.password, columns="k, v", partial_update="true")["Message"] == "OK"
+        lenient = {"columns": "k, v", "partial_update": "true", "strict_mode": "false"}  # the new key lacks a NOT NULL bitmap
+        assert e.stream_load("d", table, b"1\t1\n2\t2\n", password=e.password, **lenient)["Message"] == "OK"
         sql(f"INSERT INTO {table} (k, v) VALUES (1, 5)")
         assert sql(query) == ((5, "[1]", "[7]", sketch), (2, "[]", "[7]", None))
 
