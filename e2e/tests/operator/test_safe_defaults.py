@@ -95,7 +95,7 @@ class Site:
         with pytest.raises(pymysql.OperationalError, match="1045"):
             self.sql("SELECT 1")
         assert self.sql("SELECT k FROM d.t", self.password()) == ((7,),)
-        assert ("'roost_operator'@'%'",) in self.sql("SHOW USERS", self.password())
+        wait_until("the operator's user", lambda: ("'roost_operator'@'%'",) in self.sql("SHOW USERS", self.password()))
         assert "MYSQL_PWD" not in json.dumps(self.pod("c-be-0").container)
         with contextlib.closing(http.client.HTTPConnection(self.pod("c-be-0").ip, 8060, timeout=30)) as clear_text:
             with pytest.raises(ConnectionError):
