@@ -252,7 +252,7 @@ static json_t *avoid_peers(const struct model_cluster *m, enum model_role role,
 }
 
 /* Topology spread constraints would ignore every Node without a zone label. */
-json_t *render_spread(const struct model_cluster *m, enum model_role role)
+static json_t *default_spread(const struct model_cluster *m, enum model_role role)
 {
 	return json_pack("{s:[o, o]}", "preferredDuringSchedulingIgnoredDuringExecution",
 	                 avoid_peers(m, role, "kubernetes.io/hostname", 100),
@@ -265,7 +265,7 @@ static json_t *pod_affinity(const struct model_cluster *m, enum model_role role)
 	if (!m->part[role].spread)
 		return affinity;
 	affinity = affinity ? affinity : json_object();
-	json_object_set_new(affinity, "podAntiAffinity", render_spread(m, role));
+	json_object_set_new(affinity, "podAntiAffinity", default_spread(m, role));
 	return affinity;
 }
 

@@ -81,9 +81,6 @@ bool render_is_claim(const json_t *volume);
 /* Upstream ignores an entry whose storageSize is 0. */
 bool render_is_dropped(const json_t *volume);
 
-/* The podAntiAffinity of a role with model_part.spread; the caller owns it. */
-json_t *render_spread(const struct model_cluster *m, enum model_role role);
-
 /* "app.kubernetes.io/component=cn,app.starrocks.ownerreference/name=c-cn" (malloc'd). */
 char *render_selector(const char *cluster, enum model_role role);
 

@@ -49,15 +49,18 @@ static bool registers_by_token(const struct step *s, enum model_role role)
 	return asked ? strcmp(asked, "Token") == 0 : gets_variable(s, role, "ROOST_FE_HTTP_PORT");
 }
 
+static bool has_spreading(const json_t *spec)
+{
+	return data_get(spec, "affinity.podAntiAffinity") ||
+	       data_get(spec, "topologySpreadConstraints");
+}
+
+/* Running pods that are spread have the default already, or restart anyway because the manifest has dropped its own rule. */
 static bool spreads(const struct step *s, enum model_role role)
 {
-	const json_t *spec = s->m->part[role].spec, *running = step_running_spec(s, role);
-	if (role == MODEL_CN || data_get(spec, "affinity.podAntiAffinity") ||
-	    data_get(spec, "topologySpreadConstraints"))
-		return false;
-	_cleanup_json_ json_t *own = render_spread(s->m, role);
-	return !running || step_image_changes(s, role) ||
-	       json_equal(data_get(running, "affinity.podAntiAffinity"), own);
+	const json_t *running = step_running_spec(s, role);
+	return role != MODEL_CN && !has_spreading(s->m->part[role].spec) &&
+	       (!running || step_image_changes(s, role) || has_spreading(running));
 }
 
 void step_pod_defaults(const struct step *s, enum model_role role, struct model_cluster *m)
