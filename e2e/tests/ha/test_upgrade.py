@@ -286,6 +286,21 @@ def test_definitions_with_corrected_expressions_work_after_an_upgrade():
 
 
 @pytest.mark.long("faults")
+def test_partition_expressions_on_strings_prune_after_an_upgrade():
+    expressions = ["hour(s)", "year(TRY_CAST(s AS DATE))", "month(s)"]
+    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        for i, expression in enumerate(expressions):
+            e.sql(f"CREATE TABLE d.t{i} (k INT, s VARCHAR(30)) PARTITION BY ({expression})")
+            e.sql(f"INSERT INTO d.t{i} VALUES (1, '2025-01-01 08:16:00'), (2, '2026-02-01 09:30:00')")
+        e.upgrade_stopped()
+        for i, expression in enumerate(expressions):
+            query = f"SELECT k FROM d.t{i} WHERE {expression} IN (8, 2025, 1)"
+            assert "partitions=1/2" in str(e.sql(f"EXPLAIN {query}")), query
+            assert e.sql(query) == ((1,),)
+
+
+@pytest.mark.long("faults")
 def test_a_generated_column_with_date_arithmetic_is_checked_after_an_upgrade():
     with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
@@ -377,7 +392,7 @@ def test_materialized_views_with_date_arithmetic_stay_fresh_after_an_upgrade(com
         e.sql("CREATE MATERIALIZED VIEW d.mixed REFRESH DEFERRED MANUAL AS "
               "SELECT count(*) n FROM d.t WHERE day BETWEEN DATE '2025-02-28' + INTERVAL 1 MONTH AND 20250401")
         e.sql("REFRESH MATERIALIZED VIEW d.mixed WITH SYNC MODE")
-        assert e.scalar("SELECT n FROM d.mixed") == 503
+        assert e.scalar("SELECT n FROM d.mixed") == 500 + (3 if commit == PREVIOUS_RELEASE else 1)  # a row for each upgrade
 
 
 @pytest.mark.long("faults")

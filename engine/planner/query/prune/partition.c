@@ -78,6 +78,26 @@ json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_
 	return copy;
 }
 
+static bool is_field_of_time(const json_t *e)
+{
+	while (data_is(e, "function_name", "%") || data_is(e, "function_name", "//"))
+		e = ast_argument(e, 0);
+	return data_is(e, "function_name", "abs") &&
+	       data_is(ast_argument(e, 0), "function_name", "roost_duration_micros");
+}
+
+/* Stored digests have the field of a string (take_field() of bind/typed_time.c) as a COALESCE. */
+static void use_stored_field(json_t *node)
+{
+	json_t *of_time = json_object_get(node, "else_expr"),
+	       *of_date = data_get(node, "case_checks.0.then_expr");
+	if (!of_time || !is_field_of_time(of_time) ||
+	    !data_is(of_date, "child.function_name", "date_part"))
+		return;
+	plan_become(node, ast_new_coalesce(json_incref(of_time), json_incref(of_date)));
+	ast_canonical(node);
+}
+
 /* Tables store digests. Before format 13 date_diff was roost_units, which differs only in how it counts months. */
 static int use_stored_name(void *arg, json_t *node, struct err *err)
 {
@@ -85,6 +105,9 @@ static int use_stored_name(void *arg, json_t *node, struct err *err)
 	(void)arg;
 	(void)err;
 	(void)json_object_del(node, PLAN_OF_INTEGERS);
+	use_stored_field(node);
+	if (data_is(node, "function_name", "roost_try_time"))
+		return json_object_set_new(node, "function_name", json_string("roost_time"));
 	if (!data_is(node, "function_name", "roost_date_diff"))
 		return 0;
 	const char *unit = plan_constant(ast_argument(node, 0), "STRING");
@@ -134,19 +157,12 @@ struct old_fields {
 	bool extracts, found; /* written as extract(HOUR FROM s), not as hour(s) */
 };
 
-static bool is_field_of_time(const json_t *e)
-{
-	while (data_is(e, "function_name", "%") || data_is(e, "function_name", "//"))
-		e = ast_argument(e, 0);
-	return data_is(e, "function_name", "abs") &&
-	       data_is(ast_argument(e, 0), "function_name", "roost_duration_micros");
-}
-
 /* Undoes take_field() of bind/typed_time.c. */
 static int use_old_field(void *arg, json_t *node, struct err *err)
 {
 	struct old_fields *old = arg;
 	(void)err;
+	use_stored_field(node);
 	json_t *part = data_get(node, "children.1.child"), *time = ast_argument(part, 1);
 	const char *unit = plan_constant(ast_argument(part, 0), "STRING");
 	if (!data_is(node, "type", "OPERATOR_COALESCE") || !unit ||
