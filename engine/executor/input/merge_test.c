@@ -1,4 +1,5 @@
 #include "engine/executor/task/fixture.h"
+#include "engine/common/rowset/routes.h"
 
 /* JSON written with ' for ". */
 static json_t *json_of(const char *text)
@@ -159,12 +160,14 @@ static void rows_are_parted(void **state)
 		assert_string_equal(data_get_str(pieces, "0.partition.0"), "2024-01-01");
 		assert_string_equal(data_get_str(pieces, "1.partition.0"), "2024-02-01");
 		assert_int_equal(data_get_int(pieces, "1.rows", 0), 2);
-		json_object_set_new(
-			explicit, "partitions",
-			json_of("{'by':{'columns':[{'name':'d'}],'auto':false},'list':["
-		                "{'id':5,'values':{'to':'2024-02-01'}},"
-		                "{'id':6,'values':{'from':'2024-02-01','to':'2024-02-02'}}"
-		                "]}"));
+		_cleanup_buf_ struct buf routes = BUF_INIT(1024);
+		rowset_route_add(&routes, 5, "a", (const char *[]){ NULL, "2024-02-01" }, 0);
+		rowset_route_add(&routes, 6, "b", (const char *[]){ "2024-02-01", "2024-02-02" },
+		                 0);
+		json_object_set_new(explicit, "partitions",
+		                    json_pack("{s:o, s:s}", "by",
+		                              json_of("{'columns':[{'name':'d'}],'auto':false}"),
+		                              "routes", buf_cstr(&routes)));
 		_cleanup_json_ json_t *ranges =
 			run_ok("SELECT 1, NULL::DATE UNION ALL SELECT 2, DATE '2024-02-01'", NULL,
 		               json_incref(explicit));

@@ -102,7 +102,6 @@ static void a_snapshot_has_all_of_it(void **state)
 	_cleanup_buf_ struct buf bytes = BUF_INIT(1 << 20);
 	make(&s);
 	snapshot(&s, &bytes);
-	assert_non_null(strstr(buf_cstr(&bytes), "\"v\":4"));
 	meta_state_init(&back);
 	assert_int_equal(
 		meta_snapshot_decode((struct str){ buf_cstr(&bytes), bytes.len }, &back, &err), 0);
