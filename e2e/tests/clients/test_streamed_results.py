@@ -185,15 +185,17 @@ def test_a_failure_after_the_first_row_is_an_error(engine, protocol, fault, mess
         assert list(run("SELECT count(*) FROM d.t")) == [(ROWS,)]
 
 
-def test_a_late_overflow_still_wraps_around(engine):
-    assert engine.sql(pausing(1, f"k + {2**63 - ROWS + 1}"))[-1][1] == -2**63
+def test_a_late_overflow_is_an_error(engine):
+    with pytest.raises(ERRORS, match="Overflow"):
+        engine.sql(pausing(1, f"k + {2**63 - ROWS + 1}"))
 
 
-def test_a_late_overflow_wraps_around_with_a_generic_plan_too(engine):
-    for end in (1, 2, 3, ROWS):
-        rows = engine.sql(f"SELECT {TEXT}, k + {2**63 - ROWS + 1} FROM d.t "
-                          f"WHERE k < {end} AND sleep(if(k = {ROWS - 1}, 1, 0)) IS NOT NULL")
-    assert min(value for _, value in rows) == -2**63
+def test_a_late_overflow_is_an_error_with_a_generic_plan_too(engine):
+    query = f"SELECT {TEXT}, k + {2**63 - ROWS + 1} FROM d.t WHERE k < {{}} AND sleep(if(k = {ROWS - 1}, 1, 0)) IS NOT NULL"
+    for end in (1, 2, 3):
+        assert len(engine.sql(query.format(end))) == end
+    with pytest.raises(ERRORS, match="Overflow"):
+        engine.sql(query.format(ROWS))
 
 
 def test_decimals_that_cannot_overflow_are_streamed(engine):
