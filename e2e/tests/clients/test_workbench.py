@@ -266,7 +266,7 @@ def test_users_see_only_their_own_failed_loads(engine):
     for user in ("ann", "bob"):
         engine.sql(f"CREATE USER {user}")
         engine.sql(f"GRANT INSERT ON shop.sales TO {user}")
-        assert request(engine, "PUT", "/api/roost/import?db=shop&table=sales", f"day\n{user}'s day\n", user=user)[0] == 400
+        assert request(engine, "PUT", "/api/roost/import?db=shop&table=sales", f"day,amount\n{user}'s day,1\n", user=user)[0] == 400
     [(error,)] = engine.sql("SELECT error_msg FROM information_schema.loads WHERE state = 'CANCELLED'", user="ann")
     assert "ann's day" in error
 
