@@ -14,7 +14,7 @@ CELLS = {
     "DOUBLE": ["{i}.1", "{i}e{j}", "{i}", "pow({j}, 2)", "'{i}'"],
     "STRING": ["'{s}'", "{i}", "{i}.50", "-0.0", "md5(concat(trim(' {s}'), '|', {i}))", "substr('{s}abcdef', {j})", "NULL",
                "date_format('2024-03-0{k}', '%Y/%d')", "CASE WHEN {j} > 2 THEN '{s}' END", "hex({i})", "DATE '2024-01-0{k}'"],
-    "DATETIME": ["'2024-01-0{k} 10:00:0{j}'", "2024010{k}", "'24-1-{k}'", "date_add('2024-02-28', INTERVAL {j} DAY)",
+    "DATETIME": ["'2024-01-0{k} 10:00:0{j}'", "2024010{k}", "'2024-1-{k}'", "date_add('2024-02-28', INTERVAL {j} DAY)",
                  "str_to_date('0{k}.05.2024', '%d.%m.%Y')", "date_trunc('month', '2024-0{k}-17')"],
     "VARBINARY": ["x'0{j}ff'", "x''", "'{s}'", "NULL"],
     "JSON": ["'{{\"a\": {i}}}'", "json_object('k', {i})", "parse_json('[{i}]')", "NULL"],
