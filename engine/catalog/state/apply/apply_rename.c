@@ -8,7 +8,6 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/access/protected_name.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
 static void rename_text(char **text, const char *from, const char *to)
