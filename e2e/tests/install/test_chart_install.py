@@ -81,7 +81,7 @@ def test_a_given_root_password_replaces_the_generated_one(plane, each_helm):
 
 
 @pytest.mark.long("packages")
-def test_an_upgrade_updates_the_crds_and_keeps_the_engine_image(tmp_path):
+def test_an_upgrade_updates_the_crds_and_keeps_a_named_engine_image(tmp_path):
     run("git", "-C", REPO, "archive", "-o", tmp_path / "old.tar", RELEASE_WITH_DEV_TAGS, "charts/roost")
     run("tar", "-C", tmp_path, "-xf", tmp_path / "old.tar")
     with Plane() as plane:
@@ -90,7 +90,7 @@ def test_an_upgrade_updates_the_crds_and_keeps_the_engine_image(tmp_path):
         helm(plane, "upgrade", "roost", tmp_path / "charts/roost", "--set=cluster.enabled=true")
         before = plane.get("src", "roost")["spec"]
         for flags in ["--reuse-values"], ["--reset-values", "--set=cluster.enabled=true"]:
-            helm(plane, "upgrade", "roost", CHART, *flags)
+            helm(plane, "upgrade", "roost", CHART, *flags, "--set=image.engine=roost/engine:dev")
             assert plane.get("src", "roost")["spec"] == before
         assert "triggers" in str(plane.get("crd", "starrocksclusters.starrocks.com")["spec"])
         plane.kubectl("patch", "src", "roost", "--type=merge", "-p", '{"spec":{"starRocksFeSpec":{"image":"own"}}}')
