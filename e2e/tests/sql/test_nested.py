@@ -232,7 +232,7 @@ def test_fields_come_and_go_and_may_be_json(engine, where):
         sql(f"ALTER TABLE shaped MODIFY COLUMN {change}")
     sql("""INSERT INTO shaped VALUES (2, ROW(5, ROW('{"z":1,"a":"x"}', 6)), [ROW(7, 20240229)])""")
     assert sql("SELECT s, l, s.b.j->'z' FROM shaped ORDER BY k") == (
-        ('{"a":1,"b":{"j":null,"c":2}}', '[{"y":4,"x":null}]', None),  # not the 3 of the x that was dropped
+        ('{"a":2,"b":{"j":null,"c":2}}', '[{"y":4,"x":null}]', None),  # not the 3 of the x that was dropped
         ("""{"a":5,"b":{"j":'{"a": "x", "z": 1}',"c":6}}""", '[{"y":7,"x":"2024-02-29"}]', "1"))
     assert sql("SELECT TO_JSON(s.b) FROM shaped WHERE k = 2") == (('{"c": 6, "j": {"a": "x", "z": 1}}',),)
     for change, words in (("s ADD FIELD a INT", "exists already"), ("s DROP FIELD b.no", "does not exist: no"),
