@@ -6,15 +6,15 @@
 ARG PROGRAMS=build
 FROM docker.io/library/debian:bookworm-slim AS build
 WORKDIR /src
-COPY e2e/tools/packages.build e2e/tools/
+COPY tools/packages.build tools/
 RUN apt-get update && \
-    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates $(cat e2e/tools/packages.build) && \
+    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates $(cat tools/packages.build) && \
     rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # third_party is taken from the host when `make third_party` has fetched it; the
 # pattern matches nothing on a fresh clone, and then the build fetches it. BuildKit
 # rejects a missing directory unless that is a pattern too.
 COPY Makefile buil[d]/third_part[y] third_party/
-COPY e2e/tools e2e/tools
+COPY tools tools
 COPY lib lib
 COPY engine engine
 COPY operator operator
@@ -32,7 +32,7 @@ COPY build/image-programs/ /out/
 FROM ${PROGRAMS} AS programs
 
 FROM docker.io/library/debian:bookworm-slim AS runtime
-COPY e2e/tools/packages.run /tmp/
+COPY tools/packages.run /tmp/
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
         $(cat /tmp/packages.run) bash default-mysql-client procps hostname netcat-openbsd && \

@@ -115,16 +115,16 @@ build-programs: $(addprefix build/,$(PROGRAMS)) $(if $(GEN_SRC),build/ssbgen)
 # Cross-compiles the programs into build/arm64.
 .PHONY: arm64
 arm64: third_party
-	@e2e/tools/deps arm64
-	@e2e/tools/third_party aarch64 build/arm64/third_party/duckdb
+	@tools/deps arm64
+	@tools/third_party aarch64 build/arm64/third_party/duckdb
 	@root=$$(e2e/tools/debian-root arm64) && $(MAKE) --no-print-directory CC=$(ARM64_CC) SAN= ARM64_ROOT="$$root" \
 		DUCKDB=build/arm64/third_party/duckdb $(addprefix $(OBJ)/$(ARM64_CC)/bin/,$(PROGRAMS))
 	@install $(addprefix $(OBJ)/$(ARM64_CC)/bin/,$(PROGRAMS)) build/arm64
 
 deps:
-	@e2e/tools/deps build
+	@tools/deps build
 third_party: deps
-	@if [ -x e2e/tools/third_party ]; then e2e/tools/third_party; fi
+	@tools/third_party
 
 # ---- rules -----------------------------------------------------------------------------------
 third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING))
@@ -248,7 +248,7 @@ build-tsan-tests: $(patsubst %.c,$(O)/tests/%,$(TSAN_SRC))
 check test test-long test-quick soak: export WERROR := 1
 
 check: deps third_party
-	@e2e/tools/deps check && e2e/tools/check
+	@tools/deps check && e2e/tools/check
 
 # Tests one module: make t/lib/base  (ASan+UBSan)
 t/%:
@@ -268,15 +268,15 @@ run: ; @env -u MAKEFLAGS -u MAKELEVEL e2e/tools/run
 down: ; @e2e/tools/down
 engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
-package: all ; @e2e/tools/package
+package: all ; @tools/package
 # Root installs each list when it is needed. Other users get one message with all missing packages.
-test: ; @e2e/tools/deps engine $$([ $$UID = 0 ] || echo build check $(if $(PART),,drivers)) && e2e/tools/test
-test-long: ; @e2e/tools/deps check && e2e/tools/test-long $(GROUP)
-test-quick: ; @e2e/tools/deps check && e2e/tools/test --quick
+test: ; @tools/deps engine $$([ $$UID = 0 ] || echo build check $(if $(PART),,drivers)) && e2e/tools/test
+test-long: ; @tools/deps check && e2e/tools/test-long $(GROUP)
+test-quick: ; @tools/deps check && e2e/tools/test --quick
 soak: ; @e2e/tools/soak
 bench: ; @e2e/tools/bench
 fuzz: all ; @e2e/tools/fuzz
-format: ; @e2e/tools/deps check && e2e/tools/lint.py --format
+format: ; @tools/deps check && e2e/tools/lint.py --format
 compile_commands.json: ; @e2e/tools/compile-commands >$@
 clean: ; rm -rf build/obj build/arm64 build/roost build/roost-* build/ssbgen
 

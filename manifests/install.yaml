@@ -1,4 +1,4 @@
-# The chart without values and CRDs; e2e/tools/package git_address writes it.
+# The chart without values and CRDs; tools/package git_address writes it.
 apiVersion: v1
 kind: Namespace
 metadata: {name: roost-system}

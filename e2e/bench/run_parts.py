@@ -31,7 +31,7 @@ def main() -> None:
     names = [name for part in (args.parts.split(",") if args.parts else PARTS) for name in (README if part == "readme" else [part])]
     if unknown := set(names) - {*PARTS, *UNPUBLISHED}:
         parser.error(f"no part {', '.join(sorted(unknown))}; the parts are readme, {', '.join([*PARTS, *UNPUBLISHED])}")
-    for command in () if args.no_build else ("make --no-print-directory all", "e2e/tools/deps engine", "e2e/tools/venv"):
+    for command in () if args.no_build else ("make --no-print-directory all", "tools/deps engine", "e2e/tools/venv"):
         if status := subprocess.call(command.split(), cwd=REPO):
             sys.exit(status)
     if failed := [name for name in names if not run(name)]:

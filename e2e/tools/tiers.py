@@ -52,7 +52,7 @@ GROUPS = {
         "workload": "isolation sizing",
     }),
     "clients": Group("engine/server/ e2e/tests/drivers/", "integration", {"clients": "cluster_page dbt queries_page web_ui workbench"}),
-    "packages": Group("manifests/ charts/ kustomization.yaml Makefile Dockerfile e2e/tools/", "integration", {
+    "packages": Group("manifests/ charts/ kustomization.yaml Makefile Dockerfile tools/ e2e/tools/", "integration", {
         "install": "bundle chart_release git_address manifests package production standalone",
         "harness": "make",
     }),

@@ -15,7 +15,7 @@ if [ -d third_party ]; then
   mv third_party build/third_party
 fi
 
-find Makefile lib engine operator scaler crds e2e/tools -type f -print0 |
+find Makefile lib engine operator scaler crds tools -type f -print0 |
   sort -z | xargs -0 sha256sum >/tmp/sources.sha256
 cat build/third_party/*/stamp >>/tmp/sources.sha256 2>/dev/null || true
 changed=$(comm -13 <(sort "$sums" 2>/dev/null) <(sort /tmp/sources.sha256) | sed 's/^[0-9a-f]*  //')

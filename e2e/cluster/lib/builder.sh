@@ -132,7 +132,7 @@ image_inputs() { # PROGRAMS
   (
     cd "$repo"
     {
-      find Dockerfile .dockerignore NOTICE NOTICE.duckdb LICENSE Makefile e2e/tools lib engine operator scaler crds \
+      find Dockerfile .dockerignore NOTICE NOTICE.duckdb LICENSE Makefile tools lib engine operator scaler crds \
         -type f ! -name '*.pyc' ! -name '*_test.c' ! -name '*_fuzz.c' ! -name '*.md' -print0 2>/dev/null
       find build/third_party -type f -print0 2>/dev/null
     } | sort -z | xargs -0 sha256sum

@@ -13,11 +13,12 @@ OBJECT = "build/obj/gcc/lib/base/a.o"
 def tree(tmp_path):
     """A project with one source file, which its test scripts only compile."""
     top = tmp_path / "a user's clone"
-    (top / "e2e/tools").mkdir(parents=True)
+    for folder in "tools", "e2e/tools":
+        (top / folder).mkdir(parents=True)
     subprocess.run(["cp", "--parents", "Makefile", "lib/base/banned.h", top], cwd=REPO, check=True)
-    for name, command in {"deps": "", "test": f"make {OBJECT}"}.items():
-        (top / "e2e/tools" / name).write_text(f"#!/bin/sh\n{command}\n")
-        (top / "e2e/tools" / name).chmod(0o755)
+    for name, command in {"tools/deps": "", "e2e/tools/test": f"make {OBJECT}"}.items():
+        (top / name).write_text(f"#!/bin/sh\n{command}\n")
+        (top / name).chmod(0o755)
     return top
 
 

@@ -150,7 +150,7 @@ def conflicting(tmp_path):
 
 
 @pytest.mark.parametrize(("command", "reason"), [
-    ("e2e/tools/deps +wanted", "apt would remove present"),
+    ("tools/deps +wanted", "apt would remove present"),
     (f"{LIBRARY}; log=$1; ensure_packages wanted", "remove is disabled"),
 ], ids=["deps", "cluster"])
 def test_an_installation_stops_rather_than_remove_a_package(tmp_path, conflicting, command, reason):
@@ -165,7 +165,7 @@ def test_a_held_package_is_not_installed_again(tmp_path, conflicting):
 
 
 def test_only_those_two_scripts_install_packages():
-    scripts = [path for folder in ("tools", "cluster", "mutants", "bench") for path in (REPO / "e2e" / folder).rglob("*")
+    scripts = [path for folder in ("tools", "e2e/tools", "e2e/cluster", "e2e/mutants", "e2e/bench") for path in (REPO / folder).rglob("*")
                if path.is_file() and (path.suffix in ("", ".sh", ".py"))]
     installing = {path.name for path in scripts if re.search(r"^[^#\n]*apt-get\b[^`\n]*\binstall\b[^\n]* \"?-[qy]", path.read_text(), re.M)}
     assert installing == {"deps", "packages.sh", "debian-root"}, "debian-root installs into its own directory"

@@ -33,7 +33,7 @@ def test_wrong_variable(args, words):
 
 
 def test_containers_without_root_say_so(tmp_path):
-    for folder in ("e2e/tools", "e2e/cluster", "lib/base"):
+    for folder in ("tools", "e2e/tools", "e2e/cluster", "lib/base"):
         shutil.copytree(REPO / folder, tmp_path / folder)
     for path in [tmp_path, *tmp_path.rglob("*")]:
         path.chmod(0o755)
@@ -84,7 +84,7 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
 
     tools = [f"e2e/tools/{name}" for name in ("test", "check", "remembered.py", "alone", "tiers.py")]
     subprocess.run(["cp", "--parents", *tools, "e2e/spread.py", "e2e/worker_cpu.py", tmp_path], cwd=REPO, check=True)
-    for name in ("e2e/tools/deps", "e2e/tools/venv", "e2e/tools/tidy", "bin/make", "bin/shellcheck"):
+    for name in ("tools/deps", "e2e/tools/venv", "e2e/tools/tidy", "bin/make", "bin/shellcheck"):
         script(name, "#!/bin/sh\n")
     script("e2e/tools/lint.py", "print('a.c:1: not formatted'); exit(1)")
     script("lib/base/a_test.c", "")

@@ -27,7 +27,7 @@ stop_on_request(state)
 def clone():
     with tempfile.TemporaryDirectory() as folder:
         top = pathlib.Path(folder)
-        for name in "e2e/tools", "e2e/cluster":
+        for name in "tools", "e2e/tools", "e2e/cluster":
             shutil.copytree(REPO / name, top / name)
         top.chmod(0o777)
         yield top
@@ -45,7 +45,7 @@ def with_own_mounts(clone, script):
     return shell(clone, script, "unshare", "--mount", "--pid", "--fork", "--mount-proc")
 
 
-@pytest.mark.parametrize("command", ["deps build bundle", "run-plan processes"])
+@pytest.mark.parametrize("command", ["tools/deps build bundle", "e2e/tools/run-plan processes"])
 @pytest.mark.parametrize(("version", "cargo"), [("12.1", "cargo-web"), ("13.1", "cargo")])
 def test_one_message_names_all_packages(clone, command, version, cargo):
     (clone / "bin").mkdir()
@@ -53,7 +53,7 @@ def test_one_message_names_all_packages(clone, command, version, cargo):
         if program.name not in ("mvn", "cargo"):
             (clone / "bin" / program.name).symlink_to(program)
     printed = with_own_mounts(clone, f"""echo {version} >version; mount --bind version /etc/debian_version
-                                         PATH=$PWD/bin DPKG_ADMINDIR=$PWD {ORDINARY_USER} e2e/tools/{command}""")
+                                         PATH=$PWD/bin DPKG_ADMINDIR=$PWD {ORDINARY_USER} {command}""")
     assert {"update", "gcc", "ca-certificates", "maven", cargo} <= set(printed.split())
 
 

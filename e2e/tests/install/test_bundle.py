@@ -19,7 +19,7 @@ PROGRAMS = os.environ.get("ROOST_BUILD", REPO / "build")
 
 
 def build(kind, directory):
-    return run(REPO / "e2e/tools/bundle.py", kind, "--programs", PROGRAMS, "--dist", directory, "--level=1").stdout.strip()
+    return run(REPO / "tools/bundle.py", kind, "--programs", PROGRAMS, "--dist", directory, "--level=1").stdout.strip()
 
 
 @pytest.fixture(scope="module")

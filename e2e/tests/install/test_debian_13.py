@@ -31,13 +31,13 @@ def shell(tmp_path):
 
 def test_the_packages_of_the_tests_exist(shell, tmp_path):
     lists = "arm64 build bundle check drivers engine node package rust web"
-    plan = shell(0, f"apt-get install --simulate --no-install-recommends $('/{CLONE}/e2e/tools/deps' --missing {lists})")
+    plan = shell(0, f"apt-get install --simulate --no-install-recommends $('/{CLONE}/tools/deps' --missing {lists})")
     assert "Inst cargo " in plan
     shutil.rmtree(tmp_path / "root")
 
 
 def run_as_user(shell, root):
-    shell(0, f"apt-get install -qy --no-install-recommends $('/{CLONE}/e2e/tools/deps' --missing engine); chown -R 1000 '/{CLONE}'")
+    shell(0, f"apt-get install -qy --no-install-recommends $('/{CLONE}/tools/deps' --missing engine); chown -R 1000 '/{CLONE}'")
     offline_run.furnish(root / HOME, 1000)
     env = offline_run.environment(pathlib.Path("/", HOME), "/usr/bin") | {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": "/var/cache/wheels"}
     return shell(1000, f"export {shlex.join(map('='.join, env.items()))}; cd '/{CLONE}'; make run 2>&1; make down")

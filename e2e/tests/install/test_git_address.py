@@ -69,5 +69,5 @@ def test_it_is_what_the_chart_makes():
                "1.34.0", "--set", "crds.install=false")
     made = [d for d in yaml.safe_load_all(done.stdout) if d]
     there = [d for d in yaml.safe_load_all(before) if d]
-    assert there[1:] == made, "run e2e/tools/package git_address"
+    assert there[1:] == made, "run tools/package git_address"
     assert {image.split("/")[0] for image in re.findall(r"image: (\S+)", before)} == {"localhost"}

@@ -38,7 +38,7 @@ ls "my data"
 @pytest.fixture(scope="module")
 def deb():
     """Built anew: what another tree's call left would prove nothing."""
-    run(REPO / "e2e/tools/package", "deb", timeout=300)
+    run(REPO / "tools/package", "deb", timeout=300)
     return REPO / "build/dist/roost.deb"
 
 
@@ -60,7 +60,7 @@ def test_a_clean_debian(deb, tmp_path):
 
 
 def test_install_yaml_is_the_chart(tmp_path):
-    run(REPO / "e2e/tools/package", "manifest", timeout=300)
+    run(REPO / "tools/package", "manifest", timeout=300)
     text = (REPO / "build/dist/install.yaml").read_text()
     assert text.startswith("apiVersion: v1\nkind: Namespace\nmetadata: {name: roost-system}\n")
     assert text.count("\nkind: CustomResourceDefinition\n") == len(list(REPO.glob("crds/*.yaml")))
@@ -70,5 +70,5 @@ def test_install_yaml_is_the_chart(tmp_path):
 
 
 def test_an_unknown_part_is_refused():
-    done = run(REPO / "e2e/tools/package", "rpm", check=False)
+    done = run(REPO / "tools/package", "rpm", check=False)
     assert done.returncode != 0 and "rpm is no part" in done.stderr

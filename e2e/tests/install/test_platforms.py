@@ -16,7 +16,7 @@ BUILD_SECONDS = 3600
 
 @pytest.fixture(scope="module")
 def packages():
-    run(REPO / "e2e/tools/package", "tarball", "wheel")
+    run(REPO / "tools/package", "tarball", "wheel")
     return [*REPO.glob("build/dist/*.tar.gz"), *REPO.glob("build/dist/*.whl")]
 
 

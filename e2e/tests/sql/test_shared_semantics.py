@@ -67,7 +67,7 @@ def expression(pick: random.Random, kind: str, deep: int) -> str:
 @contextlib.contextmanager
 def mariadb(folder):
     server = next((p for p in map(pathlib.Path, ("/usr/sbin/mariadbd", shutil.which("mariadbd") or "")) if p.is_file()), None)
-    assert server, "mariadb-server-core is not installed (e2e/tools/packages.check)"
+    assert server, "mariadb-server-core is not installed (tools/packages.check)"
     data, socket = folder / "data", folder / "socket"
     subprocess.run(["mariadb-install-db", "--no-defaults", f"--datadir={data}", "--auth-root-authentication-method=normal",
     "--skip-test-db",

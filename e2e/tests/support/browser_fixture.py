@@ -25,7 +25,7 @@ class Browser:
         """credentials: the user and password for the login page."""
         self.program = shutil.which("chromium")
         if not self.program:
-            pytest.fail("no chromium: e2e/tools/deps web")
+            pytest.fail("no chromium: tools/deps web")
         self.credentials = credentials
         self.ids = itertools.count(1)
         self.problems = []  # what the page's scripts threw, and what its policy forbade

@@ -12,7 +12,7 @@ class Clock:
 
     def __init__(self, folder, monkeypatch):
         if not os.path.exists(LIBRARY):
-            pytest.fail("no libfaketime: e2e/tools/deps check")
+            pytest.fail("no libfaketime: tools/deps check")
         self.file, self.monkeypatch = folder / "clock", monkeypatch
         self.set("+0")
         self.env = {"LD_PRELOAD": LIBRARY, "FAKETIME_TIMESTAMP_FILE": str(self.file), "FAKETIME_NO_CACHE": "1",

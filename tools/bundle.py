@@ -20,7 +20,7 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[1]
 VERSION = re.findall(r'ROOST_VERSION "(.*)"', (ROOT / "lib/base/version.h").read_text("utf-8"))[0]
 COMMANDS = {name: name for name in ("roost", "roost-fe", "roost-be", "roost-operator", "roost-scaler")} | {"kubectl-roost": "roost"}
 PROGRAMS = sorted({*COMMANDS.values(), "roost-duck"})
@@ -93,7 +93,7 @@ def stage(programs: Path, top: Path) -> None:
     # Not the build machine's trust store, which may contain private CAs.
     (lib / "ca-certificates.crt").write_bytes(b"\n".join(path.read_bytes() for path in installed("ca-certificates", r"/mozilla/.*\.crt$")))
     # The build dependencies cover static libraries and embedded files, and NOTICE covers build/third_party.
-    linked = {name for name in (ROOT / "e2e/tools/packages.build").read_text().split() if name.startswith("lib")}
+    linked = {name for name in (ROOT / "tools/packages.build").read_text().split() if name.startswith("lib")}
     packaged = owners([path for name, path in shared.items() if not name.startswith("libduckdb")])
     write_licenses(top / "licenses", linked | packaged | {"ca-certificates"})
     shutil.copytree(ROOT / "docs", top / "docs")
@@ -142,7 +142,7 @@ def wheel(programs: Path, dist: Path, level: int) -> Path:
         top = Path(work, "roost")
         stage(programs, top)
         (top / "__init__.py").touch()
-        shutil.copy(ROOT / "e2e/tools/wheel_main.py", top / "__main__.py")
+        shutil.copy(ROOT / "tools/wheel_main.py", top / "__main__.py")
         tag = wheel_tag(top / "lib")
         info = Path(work, prepare_metadata_for_build_wheel(work))
         (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: roost\nRoot-Is-Purelib: false\nTag: {tag}\n")
@@ -163,7 +163,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
     if not shutil.which("dpkg-query"):
         sys.exit("Cannot build Roost on this system: the build requires Debian or Ubuntu. Install a wheel that was built there.")
     env = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "MFLAGS")}
-    for command in (["e2e/tools/deps", "build", "bundle"], ["make", "CC=gcc", "SAN=", "all"]):
+    for command in (["tools/deps", "build", "bundle"], ["make", "CC=gcc", "SAN=", "all"]):
         if code := subprocess.run(command, cwd=ROOT, env=env).returncode:
             sys.exit(code)
     return wheel(ROOT / "build", Path(wheel_directory), LEVEL).name
