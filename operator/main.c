@@ -18,7 +18,8 @@
 #include "operator/act/flags.h"
 #include "operator/act/lost_nodes.h"
 #include "operator/observe/metrics.h"
-#include "operator/observe/scale.h"
+#include "operator/act/scale.h"
+#include "operator/act/untaint.h"
 #include "operator/act/release.h"
 #include "operator/act/resources.h"
 #include "operator/plan/step.h"
@@ -36,10 +37,11 @@ struct program {
 	struct observe_conf *conf;
 	struct observe_resources *resources;
 	struct observe_queue *queue;
-	struct observe_fe *fe;
+	struct act_fe *fe;
 	struct observe_watches *watches;
 	struct observe_nodes *nodes;
-	struct observe_scale *scale;
+	struct act_scale *scale;
+	struct act_untaint *untaint;
 	struct act *act;
 	atomic_bool ready, writing; /* writing: act is set and stays */
 	_Atomic int64_t beat_ms;    /* the main loop's last round */
@@ -169,12 +171,12 @@ static struct kube_lease *new_lease(const struct program *p)
 /* Watches and those who ask; they read only, so that a new leader starts with a full picture. */
 static int start_observing(struct program *p, struct err *err)
 {
-	struct observe_fe_config fe = { .kube = p->kube,
-		                        .threads = FE_THREADS,
-		                        .slow_threads = FE_SLOW_THREADS,
-		                        .changed = answered,
-		                        .may_write = may_write,
-		                        .arg = p };
+	struct act_fe_config fe = { .kube = p->kube,
+		                    .threads = FE_THREADS,
+		                    .slow_threads = FE_SLOW_THREADS,
+		                    .changed = answered,
+		                    .may_write = may_write,
+		                    .arg = p };
 	struct observe_watches_config watches = { .kube = p->kube,
 		                                  .namespaces = p->flags.namespaces.v,
 		                                  .n = p->flags.namespaces.n,
@@ -191,10 +193,8 @@ static int start_observing(struct program *p, struct err *err)
 	watches.conf = p->conf;
 	struct observe_nodes_config nodes = { .kube = p->kube,
 		                              .selector = p->flags.watch_nodes,
-		                              .store = p->store,
-		                              .may_write = may_write,
-		                              .arg = p };
-	int rc = observe_fe_new(&fe, &p->fe, err);
+		                              .store = p->store };
+	int rc = act_fe_new(&fe, &p->fe, err);
 	if (rc == 0 && nodes.selector && *nodes.selector)
 		rc = observe_nodes_start(&nodes, &p->nodes, err);
 	return rc < 0 ? rc : observe_watches_start(&watches, &p->watches, err);
@@ -231,17 +231,24 @@ static int start_writing(struct program *p, struct err *err)
 		.serves = serves,
 		.arg = p,
 	};
-	struct observe_scale_config scale = { .kube = p->kube,
-		                              .url = p->flags.scaler_url,
-		                              .token_file = p->flags.scaler_token,
-		                              .ca_file = p->flags.scaler_ca,
-		                              .store = p->store,
-		                              .may_write = may_write,
-		                              .serves = serves,
-		                              .arg = p };
+	struct act_scale_config scale = { .kube = p->kube,
+		                          .url = p->flags.scaler_url,
+		                          .token_file = p->flags.scaler_token,
+		                          .ca_file = p->flags.scaler_ca,
+		                          .store = p->store,
+		                          .may_write = may_write,
+		                          .serves = serves,
+		                          .arg = p };
 	int rc = act_start(&config, &p->act, err);
 	if (rc == 0 && scale.url && *scale.url)
-		rc = observe_scale_start(&scale, &p->scale, err);
+		rc = act_scale_start(&scale, &p->scale, err);
+	struct act_untaint_config untaint = { .kube = p->kube,
+		                              .nodes = p->nodes,
+		                              .store = p->store,
+		                              .may_write = may_write,
+		                              .arg = p };
+	if (rc == 0 && p->nodes)
+		rc = act_untaint_start(&untaint, &p->untaint, err);
 	observe_metric_set(OBSERVE_LEADER, 1);
 	atomic_store(&p->writing, rc == 0);
 	return rc;
@@ -251,11 +258,12 @@ static void stop_all(struct program *p)
 {
 	if (p->queue)
 		observe_queue_close(p->queue);
-	observe_scale_free(p->scale);
+	act_untaint_free(p->untaint);
+	act_scale_free(p->scale);
 	act_free(p->act);
 	observe_watches_free(p->watches);
 	observe_nodes_free(p->nodes);
-	observe_fe_free(p->fe);
+	act_fe_free(p->fe);
 	observe_conf_free(p->conf);
 	observe_resources_free(p->resources);
 	observe_store_free(p->store);

@@ -21,7 +21,7 @@ SLOW_UNITS = {
     "engine/parser": "dialect/lex",
     "engine/worker": "server/load",
     "lib": "net/http_client net/http_push",
-    "operator": "observe/ask plan/change/change plan/everyday/switches plan/safety plan/status",
+    "operator": "act/fe plan/change/change plan/everyday/switches plan/safety plan/status",
     "scaler": "policy/log serve/serve sim/sim source/share",
 }
 

@@ -2,16 +2,16 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "operator/act/resources_priv.h"
-#include "operator/observe/snapshots.h"
+#include "operator/act/snapshots.h"
 
 enum { POSTPONED_MS = 5000, RETRY_MS = 15000, RETRY_MAX_MS = 600000, EXPIRY_CHECK_MS = 60000 };
 
-static void report_result(struct act_pass *p, const json_t *object,
-                          const struct observe_snapshot *s, const struct err *failure)
+static void report_result(struct act_pass *p, const json_t *object, const struct act_snapshot *s,
+                          const struct err *failure)
 {
-	const char *phase = !failure || s->verb == OBSERVE_EXPIRE ? "Completed"
-	                    : s->final                            ? "Failed"
-	                                                          : "Pending";
+	const char *phase = !failure || s->verb == ACT_EXPIRE ? "Completed"
+	                    : s->final                        ? "Failed"
+	                                                      : "Pending";
 	json_t *status = json_pack("{s:s, s:o}", "phase", phase,
 	                           failure ? "lastFailureTime" : "completionTime",
 	                           act_backup_time(clock_real_ms()));
@@ -19,7 +19,7 @@ static void report_result(struct act_pass *p, const json_t *object,
 		json_object_update_new(status,
 		                       json_pack("{s:s, s:s}", "snapshot", s->name, "clusterUID",
 		                                 data_text(p->target, "uid")));
-	if (!failure && s->verb == OBSERVE_RESTORE)
+	if (!failure && s->verb == ACT_RESTORE)
 		json_object_set_new(status, "request", act_restore_request(object));
 	json_object_update(status, s->status);
 	if (s->bytes)
@@ -27,59 +27,59 @@ static void report_result(struct act_pass *p, const json_t *object,
 		                       json_pack("{s:I, s:I}", "bytes", (json_int_t)s->bytes,
 		                                 "uploadedBytes", (json_int_t)s->uploaded_bytes));
 	act_backup_report(p, object, status, !failure,
-	                  !failure                    ? phase
-	                  : s->verb == OBSERVE_EXPIRE ? "ExpiryFailed"
-	                                              : s->reason,
+	                  !failure                ? phase
+	                  : s->verb == ACT_EXPIRE ? "ExpiryFailed"
+	                                          : s->reason,
 	                  failure ? failure->msg : "");
 }
 
-static void carry_out(struct act_pass *p, const json_t *object, enum observe_snapshot_verb verb,
+static void carry_out(struct act_pass *p, const json_t *object, enum act_snapshot_verb verb,
                       bool skip_empty)
 {
 	struct err err = ERR_INIT;
 	const struct kube_ref ref = observe_resource_ref(object);
-	const char *field = verb == OBSERVE_RESTORE ? "spec.snapshot" : "status.snapshot";
-	autofree char *name = verb == OBSERVE_BACK_UP ? xasprintf("%.200s-%.8s", ref.name,
-	                                                          data_text(object, "metadata.uid"))
-	                                              : xstrdup(data_text(object, field));
+	const char *field = verb == ACT_RESTORE ? "spec.snapshot" : "status.snapshot";
+	autofree char *name = verb == ACT_BACK_UP ? xasprintf("%.200s-%.8s", ref.name,
+	                                                      data_text(object, "metadata.uid"))
+	                                          : xstrdup(data_text(object, field));
 	_cleanup_json_ json_t *status = json_object();
-	struct observe_snapshot s = { .verb = verb,
-		                      .name = name,
-		                      .target = p->target,
-		                      .repository = data_get(object, "spec.repository"),
-		                      .spec = data_get(object, "spec"),
-		                      .status = status,
-		                      .skip_empty = skip_empty,
-		                      .should_stop = act_pass_should_stop,
-		                      .arg = p };
+	struct act_snapshot s = { .verb = verb,
+		                  .name = name,
+		                  .target = p->target,
+		                  .repository = data_get(object, "spec.repository"),
+		                  .spec = data_get(object, "spec"),
+		                  .status = status,
+		                  .skip_empty = skip_empty,
+		                  .should_stop = act_pass_should_stop,
+		                  .arg = p };
 	/* During a retry the cause of the last failure stays visible. */
-	if (verb != OBSERVE_EXPIRE && !data_get(object, "status.lastFailureTime"))
+	if (verb != ACT_EXPIRE && !data_get(object, "status.lastFailureTime"))
 		act_backup_report(p, object, json_pack("{s:s}", "phase", "Running"), false,
 		                  "Running", "");
-	int rc = observe_snapshot_run(p->kube, &s, &err);
+	int rc = act_snapshot_run(p->kube, &s, &err);
 	act_pass_again(p, POSTPONED_MS);
 	if (act_pass_should_stop(p))
 		return;
 	log_info("cluster=%s %s=%s snapshot=%s %s", p->cluster, ref.kind->kind, ref.name, name,
-	         rc < 0                   ? err.msg
-	         : verb == OBSERVE_EXPIRE ? "expired"
-	                                  : "completed");
-	if (rc == 0 && verb == OBSERVE_EXPIRE)
+	         rc < 0               ? err.msg
+	         : verb == ACT_EXPIRE ? "expired"
+	                              : "completed");
+	if (rc == 0 && verb == ACT_EXPIRE)
 		(void)act_pass_delete(p, object, &err);
 	else
 		report_result(p, object, &s, rc < 0 ? &err : NULL);
 }
 
-static const char *obstacle(const struct act_pass *p, enum observe_snapshot_verb verb)
+static const char *obstacle(const struct act_pass *p, enum act_snapshot_verb verb)
 {
-	if (verb != OBSERVE_RESTORE || act_cluster_obstacle(p->cr))
+	if (verb != ACT_RESTORE || act_cluster_obstacle(p->cr))
 		return act_pass_obstacle(p);
 	return data_get(p->target, "host") && act_cluster_can_restore(data_get(p->cr, "status"))
 	               ? NULL
 	               : "the cluster is not ready";
 }
 
-static bool may_start(struct act_pass *p, const json_t *object, enum observe_snapshot_verb verb)
+static bool may_start(struct act_pass *p, const json_t *object, enum act_snapshot_verb verb)
 {
 	int64_t since = llabs(clock_real_ms() - act_backup_ms(object, "status.lastFailureTime"));
 	if (since < RETRY_MS) {
@@ -115,7 +115,7 @@ static int note_restore(void *arg, json_t *restore)
 
 /* The restores are read live, because their watch may lag behind that of the backups. An incomplete one holds backups only while the
  * cluster is empty, since a snapshot of nothing would count as a success. Returns whether the pass ends. */
-static bool run_backup(struct act_pass *p, const json_t *backup, enum observe_snapshot_verb verb)
+static bool run_backup(struct act_pass *p, const json_t *backup, enum act_snapshot_verb verb)
 {
 	struct restores r = { .pass = p, .snapshot = data_text(backup, "status.snapshot") };
 	const struct kube_list_query q = { .kind = &OBSERVE_RESTORE_KIND,
@@ -126,9 +126,9 @@ static bool run_backup(struct act_pass *p, const json_t *backup, enum observe_sn
 		act_pass_again(p, POSTPONED_MS);
 		return true;
 	}
-	if (verb == OBSERVE_EXPIRE && r.use_snapshot)
+	if (verb == ACT_EXPIRE && r.use_snapshot)
 		return false;
-	carry_out(p, backup, verb, verb == OBSERVE_BACK_UP && r.incomplete);
+	carry_out(p, backup, verb, verb == ACT_BACK_UP && r.incomplete);
 	return true;
 }
 
@@ -162,18 +162,18 @@ static bool must_run(struct act_pass *p, const json_t *restore)
 void act_reconcile_jobs(struct act_pass *p)
 {
 	DATA_EACH(restore, act_pass_list(p, &OBSERVE_RESTORE_KIND)) {
-		if (!must_run(p, restore) || !may_start(p, restore, OBSERVE_RESTORE))
+		if (!must_run(p, restore) || !may_start(p, restore, ACT_RESTORE))
 			continue;
-		carry_out(p, restore, OBSERVE_RESTORE, false);
+		carry_out(p, restore, ACT_RESTORE, false);
 		return;
 	}
 	DATA_EACH(backup, act_pass_list(p, &OBSERVE_BACKUP_KIND))
-		if (!act_backup_is_finished(backup) && run_backup(p, backup, OBSERVE_BACK_UP))
+		if (!act_backup_is_finished(backup) && run_backup(p, backup, ACT_BACK_UP))
 			return;
 	DATA_EACH(schedule, act_pass_list(p, &OBSERVE_SCHEDULE_KIND)) {
 		const json_t *expired = act_backup_expired(p, schedule);
 		act_pass_again(p, EXPIRY_CHECK_MS);
-		if (expired && run_backup(p, expired, OBSERVE_EXPIRE))
+		if (expired && run_backup(p, expired, ACT_EXPIRE))
 			return;
 	}
 }

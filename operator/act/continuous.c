@@ -2,7 +2,7 @@
  * they do not depend on the operator. */
 #include "lib/data/json.h"
 #include "operator/act/resources_priv.h"
-#include "operator/observe/snapshots.h"
+#include "operator/act/snapshots.h"
 
 enum { RETRY_MS = 10000, RESYNC_MS = 60000 };
 
@@ -10,14 +10,14 @@ enum { RETRY_MS = 10000, RESYNC_MS = 60000 };
 static json_t *apply(struct act_pass *p, const json_t *spec, bool *ret_hibernated)
 {
 	struct err err = ERR_INIT;
-	struct observe_snapshot s = { .verb = OBSERVE_CONTINUE,
-		                      .target = p->target,
-		                      .repository = data_get(spec, "repository"),
-		                      .spec = spec,
-		                      .should_stop = act_pass_should_stop,
-		                      .arg = p,
-		                      .status = json_pack("{s:n, s:n}", "reason", "message"),
-		                      .reason = "ClusterUnavailable" };
+	struct act_snapshot s = { .verb = ACT_CONTINUE,
+		                  .target = p->target,
+		                  .repository = data_get(spec, "repository"),
+		                  .spec = spec,
+		                  .should_stop = act_pass_should_stop,
+		                  .arg = p,
+		                  .status = json_pack("{s:n, s:n}", "reason", "message"),
+		                  .reason = "ClusterUnavailable" };
 	if (!spec && (!p->cr || data_get(p->cr, "metadata.deletionTimestamp")))
 		return s.status;
 	/* Its data does not change, so this is no failure. */
@@ -25,7 +25,7 @@ static json_t *apply(struct act_pass *p, const json_t *spec, bool *ret_hibernate
 	if (*ret_hibernated)
 		return s.status;
 	const char *why = act_pass_obstacle(p);
-	if (why || observe_snapshot_run(p->kube, &s, &err) < 0)
+	if (why || act_snapshot_run(p->kube, &s, &err) < 0)
 		json_object_update_new(s.status,
 		                       json_pack("{s:s, s:o}", "reason", s.reason, "message",
 		                                 data_json_string(why ? why : err.msg, "?")));

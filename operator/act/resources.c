@@ -240,8 +240,8 @@ static int64_t run_pass(struct act_resources *all, enum aspect a, const char *cl
 	if (!resources)
 		return has_work(all, a, cluster) ? RETRY_MS : 0;
 	_cleanup_json_ json_t *world = observe_store_world(config->store, cluster),
-			      *target = observe_fe_target(config->fe, cluster),
-			      *answer = observe_fe_answer(config->fe, cluster);
+			      *target = act_fe_target(config->fe, cluster),
+			      *answer = act_fe_answer(config->fe, cluster);
 	struct act_pass p = {
 		all, config, kube, cluster, data_get(world, "cr"), .resources = resources
 	};

@@ -30,8 +30,8 @@ bool act_pass_should_stop(void *pass);
 /* act_cluster_obstacle(), or that the FE has no address or awaits a restore. */
 const char *act_pass_obstacle(const struct act_pass *p);
 /* Root's session, or NULL with the reason. config is filled in, and must outlive the session. */
-struct observe_sql *act_pass_open_sql(struct act_pass *p, struct observe_fe_config *config,
-                                      struct err *err);
+struct act_sql *act_pass_open_sql(struct act_pass *p, struct act_fe_config *config,
+                                  struct err *err);
 /* These update the watch cache, and schedule a retry after a failure. sub: "status" or NULL. */
 int act_pass_create(struct act_pass *p, const json_t *resource, struct err *err);
 int act_pass_patch(struct act_pass *p, const json_t *resource, const char *sub, const json_t *patch,

@@ -77,8 +77,8 @@ int act_add_root_secret(struct worker *w, struct record *rec, const struct model
 	json_object_set_new(world, "retained", json_boolean(retained));
 	json_object_set_new(world, "root_secret_missing", json_boolean(!found));
 	json_object_set_new(world, "root_secret_empty", json_boolean(empty));
-	observe_note_root_secret(m->uid, secret, key);
-	char *known = observe_root_password(m->uid);
+	act_note_root_secret(m->uid, secret, key);
+	char *known = act_root_password(m->uid);
 	json_object_set_new(world, "root_password_known", json_boolean(known));
 	mem_free_secret(known);
 	return 0;
@@ -109,7 +109,7 @@ static char *password_of(const json_t *write)
 {
 	const char *uid = data_get_str(write, "restores");
 	if (uid)
-		return observe_root_password(uid);
+		return act_root_password(uid);
 	char *password = xmalloc(ACT_PASSWORD_SIZE);
 	act_new_password(password);
 	return password;

@@ -63,7 +63,7 @@ static void forget(struct act *r, const char *key)
 	pthread_mutex_lock(&r->lock);
 	map_del(r->records, key);
 	pthread_mutex_unlock(&r->lock);
-	observe_fe_forget(r->config.fe, key);
+	act_fe_forget(r->config.fe, key);
 	act_resources_wake(r->resources, key);
 }
 
@@ -206,7 +206,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 		if (text)
 			model_set_conf(m, (enum model_role)i, str_of(text));
 	}
-	json_t *answer = observe_fe_answer(w->r->config.fe, key);
+	json_t *answer = act_fe_answer(w->r->config.fe, key);
 	if (answer)
 		json_object_set_new(world, "fe", answer);
 	rc = act_add_mounts(w, key, rec, m, world, err);
@@ -432,8 +432,8 @@ static void one(struct worker *w, const char *key)
 	if (target && json_object_get(plan, "want"))
 		json_object_set(target, "want", json_object_get(plan, "want"));
 	if (target)
-		observe_fe_set(r->config.fe, key, target, json_object_get(plan, "intents"),
-		               data_get_int(plan, "ask_ms", 0));
+		act_fe_set(r->config.fe, key, target, json_object_get(plan, "intents"),
+		           data_get_int(plan, "ask_ms", 0));
 	wake_resources(r, key, rec, world, plan);
 }
 

@@ -5,7 +5,7 @@
 #define ROOST_OPERATOR_ACT_RUN_H
 
 #include "operator/observe/conf.h"
-#include "operator/observe/fe.h"
+#include "operator/act/fe.h"
 #include "operator/observe/nodes.h"
 #include "operator/observe/queue.h"
 #include "operator/observe/store.h"
@@ -25,7 +25,7 @@ struct act_config {
 	struct observe_conf *conf;
 	struct observe_resources *resources;
 	bool backups; /* --backups */
-	struct observe_fe *fe;
+	struct act_fe *fe;
 	struct observe_watches *watches;
 	struct observe_nodes *nodes; /* NULL: machines are not watched */
 	struct observe_queue *queue; /* borrowed: watches add to it before the workers start */

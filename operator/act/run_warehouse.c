@@ -69,7 +69,7 @@ int act_warehouse_world(struct worker *w, const char *key, struct record *rec, j
 	if (keda)
 		json_object_set_new(world, "keda", keda);
 	model_set_conf(m, MODEL_FE, str_of(data_get_str(conf, "fe")));
-	json_t *answer = observe_fe_answer(w->r->config.fe, key);
+	json_t *answer = act_fe_answer(w->r->config.fe, key);
 	if (answer)
 		json_object_set_new(world, "fe", answer);
 	if (ready && !m->deleting)

@@ -2,7 +2,7 @@
 #include "lib/data/json.h"
 #include "lib/kube/login.h"
 #include "operator/act/resources_priv.h"
-#include "operator/observe/sql_objects.h"
+#include "operator/act/sql_session.h"
 
 #define FINALIZER "roost.io/drop"
 
@@ -10,14 +10,14 @@ enum { RETRY_MS = 10000, RESYNC_MS = 30000 };
 
 struct session {
 	struct act_pass *pass;
-	struct observe_sql *sql; /* NULL: `unavailable` is the reason */
+	struct act_sql *sql; /* NULL: `unavailable` is the reason */
 	struct err unavailable;
 	bool restoring;
 };
 
 struct item {
 	const json_t *resource;
-	struct observe_sql_result result;
+	struct act_sql_result result;
 	bool owns;  /* no other resource, and not the operator, manages the same object */
 	bool stale; /* it has changed since it was cached, and waits for the next pass */
 };
@@ -101,7 +101,7 @@ static void finalize(struct session *s, struct item *item)
 	if (acts && !s->sql)
 		refuse(item, "ClusterUnavailable", s->unavailable.msg);
 	else if (acts)
-		(drops ? observe_sql_drop : observe_sql_end_access)(s->sql, r, &item->result);
+		(drops ? act_sql_drop : act_sql_end_access)(s->sql, r, &item->result);
 	if (!item->result.reason)
 		(void)set_finalizer(s->pass, item->resource, false);
 }
@@ -119,12 +119,12 @@ static void create(struct session *s, struct item *item)
 	if (!s->sql)
 		refuse(item, "ClusterUnavailable", s->unavailable.msg);
 	else if (data_is(r, "kind", OBSERVE_DATABASE_KIND.kind) && s->restoring &&
-	         observe_sql_is_empty(s->sql))
+	         act_sql_is_empty(s->sql))
 		refuse(item, "ClusterUnavailable",
 		       "a RoostRestore has not completed, and it needs a cluster without "
 		       "databases");
 	else
-		observe_sql_create(s->sql, r, &item->result);
+		act_sql_create(s->sql, r, &item->result);
 }
 
 static void report(struct act_pass *p, struct item *item)
@@ -147,30 +147,29 @@ static void reconcile_items(struct session *s, struct item *items, size_t n)
 		if (items[i].stale)
 			continue;
 		if (s->sql && items[i].owns && !is_deleted(items[i].resource))
-			observe_sql_grant(s->sql, items[i].resource, &items[i].result);
+			act_sql_grant(s->sql, items[i].resource, &items[i].result);
 		if (may_write(s->pass))
 			report(s->pass, &items[i]);
 	}
 }
 
-struct observe_sql *act_pass_open_sql(struct act_pass *p, struct observe_fe_config *config,
-                                      struct err *err)
+struct act_sql *act_pass_open_sql(struct act_pass *p, struct act_fe_config *config, struct err *err)
 {
-	struct observe_sql *sql = NULL;
+	struct act_sql *sql = NULL;
 	const char *why = act_pass_obstacle(p);
-	*config = (struct observe_fe_config){ .may_write = may_write, .arg = p };
+	*config = (struct act_fe_config){ .may_write = may_write, .arg = p };
 	if (!why && !data_get_bool(p->answer, "ok", false))
 		why = "the FE does not respond";
 	if (why)
 		(void)err_set(err, -1, "%s", why);
 	else
-		(void)observe_sql_open(p->kube, p->target, config, &sql, err);
+		(void)act_sql_open(p->kube, p->target, config, &sql, err);
 	return sql;
 }
 
 void act_reconcile_sql_objects(struct act_pass *p)
 {
-	struct observe_fe_config config;
+	struct act_fe_config config;
 	struct session s = { .pass = p };
 	_cleanup_json_ json_t *resources = json_array();
 	json_array_extend(resources, act_pass_list(p, &OBSERVE_DATABASE_KIND));
@@ -186,6 +185,6 @@ void act_reconcile_sql_objects(struct act_pass *p)
 	reconcile_items(&s, items, n);
 	for (size_t i = 0; i < n; i++)
 		json_decref(items[i].result.status);
-	observe_sql_close(s.sql);
+	act_sql_close(s.sql);
 	act_pass_again(p, RESYNC_MS);
 }

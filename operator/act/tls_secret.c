@@ -6,7 +6,7 @@
 #include "lib/data/json.h"
 #include "operator/act/issuer.h"
 #include "operator/act/run_priv.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/observe/ask.h"
 
 #define ISSUED_FOR "roost.io/issued-for"
 

@@ -4,15 +4,15 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "operator/act/resources_priv.h"
-#include "operator/observe/sql_objects.h"
+#include "operator/act/sql_session.h"
 #include "operator/plan/step.h"
 
 enum { RETRY_MS = 10000 };
 
 struct session {
 	struct act_pass *pass;
-	struct observe_fe_config config;
-	struct observe_sql *sql; /* NULL once opened: `unavailable` is the reason */
+	struct act_fe_config config;
+	struct act_sql *sql; /* NULL once opened: `unavailable` is the reason */
 	struct err unavailable;
 	bool opened;
 };
@@ -64,12 +64,11 @@ static json_t *add_user(struct session *s, json_t *entry)
 			      *user = json_pack("{s:s, s:{s:s}, s:O}", "kind",
 	                                        OBSERVE_USER_KIND.kind, "metadata", "namespace",
 	                                        data_text(cr, "metadata.namespace"), "spec", entry);
-	struct observe_sql_result result = { .status = unused };
+	struct act_sql_result result = { .status = unused };
 	if (s->sql)
-		observe_sql_add_user(s->sql, user, &result);
+		act_sql_add_user(s->sql, user, &result);
 	else
-		result =
-			(struct observe_sql_result){ "ClusterUnavailable", s->unavailable, unused };
+		result = (struct act_sql_result){ "ClusterUnavailable", s->unavailable, unused };
 	if (!result.reason)
 		return json_pack("{s:s, s:s}", "name", name, "digest", digest);
 	act_pass_again(s->pass, RETRY_MS);
@@ -107,6 +106,6 @@ void act_reconcile_users(struct act_pass *p)
 		                       "{name, host, passwordSecret: {name, key}, grants}"));
 	DATA_EACH(entry, entries)
 		json_array_append_new(users, add_user(&s, entry));
-	observe_sql_close(s.sql);
+	act_sql_close(s.sql);
 	report(p, json_array_size(users) > 0 ? users : NULL);
 }

@@ -1,12 +1,12 @@
-/* One ask of one FE: membership statements first, then what it knows of its nodes. */
+/* Reads from an FE what it knows of its nodes, tablets and load. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/data/json.h"
 #include "lib/mysql/cells.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/observe/ask.h"
 #include "operator/observe/metrics.h"
-#include "operator/observe/warehouse.h"
 
 enum { LOAD_MS = 1000, UNKNOWN_PATH = 1064 };
 
@@ -22,6 +22,20 @@ static bool truth(const struct mysqlc_result *r, size_t row, const char *column)
 {
 	const char *text = mysqlc_cell(r, row, column);
 	return text && str_caseeqs(str_of(text), "true");
+}
+
+int64_t observe_cached_bytes(const char *text)
+{
+	static const char units[] = "KMGTP";
+	const char *at = text ? strstr(text, "DiskUsage: ") : NULL;
+	char *end = NULL;
+	double n = at ? strtod(at + 11, &end) : 0;
+	if (!at || end == at + 11 || !(n >= 0))
+		return 0;
+	const char *unit = *end ? strchr(units, *end) : NULL;
+	for (const char *u = units; unit && u <= unit; u++)
+		n *= 1024;
+	return n < 1e15 ? (int64_t)n : INT64_C(1000000000000000);
 }
 
 static json_t *row_json(const struct mysqlc_result *r, size_t i, bool backend)
@@ -188,17 +202,9 @@ static int ask_restore(struct ask *a, struct mysqlc *sql, struct err *err)
 	return 0;
 }
 
-static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
+int observe_cluster(struct ask *a, struct mysqlc *sql, struct err *err)
 {
-	_cleanup_(mysqlc_closep) struct mysqlc *sql = NULL;
-	size_t i;
-	const json_t *intent;
-	int rc = observe_open(a, &sql, err);
-	if (rc != 0)
-		return rc;
-	json_array_foreach((json_t *)(uintptr_t)intents, i, intent)
-		observe_carry_out(a, sql, intent);
-	rc = ask_list(a, sql, "SHOW BACKENDS", "backends", observe_backend, err);
+	int rc = ask_list(a, sql, "SHOW BACKENDS", "backends", observe_backend, err);
 	if (rc == 0)
 		rc = ask_list(a, sql, "SHOW COMPUTE NODES", "nodes", observe_node, err);
 	if (rc == 0)
@@ -215,13 +221,11 @@ static int ask_sql(struct ask *a, const json_t *intents, struct err *err)
 	int64_t draining = data_get_int(a->target, "want.tables_on", 0);
 	if (rc == 0 && draining > 0)
 		json_object_set_new(a->answer, "remaining", observe_tables_on(a, draining));
-	if (rc == 0)
-		observe_label_zones(a, sql);
 	return rc;
 }
 
 /* Roost's own FE tells what runs where; without it the lists serve. */
-static void ask_load(struct ask *a, struct http_client *http)
+void observe_load(struct ask *a, struct http_client *http)
 {
 	_cleanup_buf_ struct buf url = BUF_INIT(512);
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
@@ -238,29 +242,4 @@ static void ask_load(struct ask *a, struct http_client *http)
 	json_object_set_new(a->answer, "load", load);
 	/* A change of the load alone causes no step. */
 	json_object_set(a->answer, "feature_level", json_object_get(load, "feature_level"));
-}
-
-json_t *observe_ask(struct kube_client *kube, struct http_client *http, const json_t *target,
-                    const json_t *intents, const struct observe_fe_config *config, int64_t ms)
-{
-	struct ask a = { kube, target, config, deadline_in(ms), json_object() };
-	struct err err = ERR_INIT;
-	observe_metric_add(OBSERVE_SQL_ASKS, 1);
-	observe_certificate(&a);
-	int rc = data_get_str(target, "host")
-	                 ? ask_sql(&a, intents, &err)
-	                 : err_set(&err, -EHOSTUNREACH, "the FE Service has no address yet");
-	if (rc > 0)
-		observe_user_doubt(&a);
-	json_object_set_new(a.answer, "ok", json_boolean(rc == 0));
-	if (rc != 0) {
-		observe_metric_add(OBSERVE_SQL_FAILURES, 1);
-		json_object_set_new(a.answer, "error", json_string(err.msg));
-	} else if (json_object_get(target, "warehouse")) {
-		observe_warehouse_feature(&a, http);
-	} else if (data_get_bool(target, "engine", false)) {
-		observe_drain(&a, http, intents);
-		ask_load(&a, http);
-	}
-	return a.answer;
 }

@@ -10,7 +10,6 @@
 #include "lib/data/json.h"
 #include "operator/model/live.h"
 #include "operator/observe/metrics.h"
-#include "operator/observe/untaint.h"
 
 /* Karpenter's recorder writes Events of cluster-wide objects into this namespace. */
 #define EVENTS_NAMESPACE "default"
@@ -46,7 +45,6 @@ struct observe_nodes {
 	struct one ones[WATCHED];
 	unsigned started;
 	atomic_bool stop;
-	struct observe_untaint *untaint;
 };
 
 static void drop(void *p)
@@ -311,14 +309,6 @@ int observe_nodes_start(const struct observe_nodes_config *config, struct observ
 			return err_set(err, -EAGAIN, "cannot start a thread");
 		n->started++;
 	}
-	struct observe_untaint_config untaint = { .kube = config->kube,
-		                                  .nodes = n,
-		                                  .store = config->store,
-		                                  .may_write = config->may_write,
-		                                  .arg = config->arg };
-	int rc = observe_untaint_start(&untaint, &n->untaint, err);
-	if (rc < 0)
-		return rc;
 	*ret = TAKE_PTR(n);
 	return 0;
 }
@@ -327,7 +317,6 @@ void observe_nodes_free(struct observe_nodes *n)
 {
 	if (!n)
 		return;
-	observe_untaint_free(n->untaint);
 	atomic_store(&n->stop, true);
 	for (unsigned i = 0; i < n->started; i++)
 		pthread_join(n->ones[i].thread, NULL);

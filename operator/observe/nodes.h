@@ -12,8 +12,6 @@ struct observe_nodes_config {
 	const struct kube_config *kube;
 	const char *selector; /* of Nodes, "karpenter.sh/nodepool"; borrowed */
 	struct observe_store *store;
-	bool (*may_write)(void *arg); /* asked before a taint is taken away (untaint.h) */
-	void *arg;
 };
 
 struct observe_nodes;

@@ -1,8 +1,6 @@
-/* StarRocks' query queue: whether it is enabled and has a limit, and enabling it. */
-#include "lib/base/log.h"
+/* StarRocks' query queue: whether it is enabled and has a limit. */
 #include "lib/data/json.h"
-#include "operator/observe/ask_priv.h"
-#include "operator/observe/metrics.h"
+#include "operator/observe/ask.h"
 
 /* Queue v1 holds a query back only if one of these is set. */
 static const char *const limits[] = { "query_queue_concurrency_limit",
@@ -47,22 +45,8 @@ static int note_unlimited(struct ask *a, struct mysqlc *sql, struct err *err)
 
 int observe_query_queue(struct ask *a, struct mysqlc *sql, struct err *err)
 {
-	static const char set[] = "SET GLOBAL enable_query_queue_select = true";
-	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
 	bool limited = false;
 	int on = -1, rc = read_variables(a, sql, &on, &limited, err);
-	if (rc == 0 && on == 0 && data_get_bool(a->target, "want.queue_on", false) &&
-	    a->config->may_write(a->config->arg)) {
-		rc = mysqlc_query(sql, set, a->by, &r, err);
-		observe_count_statement(set, rc == 0 ? "ok" : (rc > 0 ? "refused" : "failed"));
-		if (rc == MYSQLC_REFUSED)
-			json_object_set_new(a->answer, "queue_refused", json_string(err->msg));
-		else if (rc == 0)
-			log_info("cluster=%s/%s the query queue is on: its nodes follow it",
-			         data_get_str(a->target, "ns"), data_get_str(a->target, "name"));
-		on = rc == 0;
-		rc = rc == MYSQLC_REFUSED ? 0 : rc;
-	}
 	if (on >= 0)
 		json_object_set_new(a->answer, "queue", json_boolean(on));
 	return rc == 0 && on > 0 && !limited ? note_unlimited(a, sql, err) : rc;

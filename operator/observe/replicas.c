@@ -6,7 +6,7 @@
 
 #include "lib/data/json.h"
 #include "lib/mysql/cells.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/observe/ask.h"
 
 enum { NAMES_MAX = 5 };
 

@@ -7,7 +7,7 @@
 
 #include "lib/data/json.h"
 #include "lib/kube/login.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/observe/ask.h"
 
 typedef STACK_OF(X509) certificates;
 

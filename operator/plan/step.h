@@ -4,7 +4,7 @@
  * and every crash point enumerated. Thread: safe. Ownership: *ret_plan is the caller's.
  *
  * The world (JSON): cr; objects {"Kind/name": live object}; pods [pod]; conf {"fe"|"be"|"cn": text};
- * fe {at_ms, ok, error, backends [...], nodes [...], load {...}} as operator/observe/fe.h says, absent while
+ * fe {at_ms, ok, error, backends [...], nodes [...], load {...}} as operator/act/fe.h says, absent while
  * nobody answered; applied {"Kind/name": {desired, live}} digests of the last apply; problem {reason, message}
  * of the last writes, absent when they went through; token: whether the Secret is known to exist; now_ms:
  * real time; wanted: as operator/observe/store.h says; keda, where it is installed and there is a scaler: {url,
@@ -26,7 +26,7 @@
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.
  * The plan (JSON): writes [{verb: create|apply|delete|cost|drain|detach|taints|annotate|scaler_secret, kind, name, …}], intents [{do, …}] for observe/,
  * events [{type, reason, message}], status (as it shall be), requeue_ms (absent: when something changes),
- * ask_ms: how soon the FE should be asked again, want: what besides its lists (operator/observe/fe.h). */
+ * ask_ms: how soon the FE should be asked again, want: what besides its lists (operator/act/fe.h). */
 #ifndef ROOST_OPERATOR_PLAN_STEP_H
 #define ROOST_OPERATOR_PLAN_STEP_H
 

@@ -6,7 +6,7 @@
 
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
 
 enum { LABEL_MAX = 80, STATEMENT_MAX = 1024, CACHE_MS = 60 * 60 * 1000 };
@@ -64,7 +64,7 @@ static void set_label(struct ask *a, struct mysqlc *sql, json_t *row, const char
 	_cleanup_json_ json_t *intent = json_copy(row);
 	struct err err = ERR_INIT;
 	json_object_set_new(intent, "do", json_string("modify_backend"));
-	if (observe_statement(intent, &text) < 0 ||
+	if (act_statement(intent, &text) < 0 ||
 	    buf_addf(&text, " SET (\"labels.location\" = \"%s\")", label) < 0 ||
 	    !a->config->may_write(a->config->arg))
 		return;
@@ -77,7 +77,7 @@ static void set_label(struct ask *a, struct mysqlc *sql, json_t *row, const char
 		log_debug("statement=\"%s\" %s", text.p, err.msg);
 }
 
-void observe_label_zones(struct ask *a, struct mysqlc *sql)
+void act_label_zones(struct ask *a, struct mysqlc *sql)
 {
 	DATA_EACH(row, json_object_get(a->answer, "backends")) {
 		const char *node = json_string_value(

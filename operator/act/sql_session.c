@@ -1,16 +1,16 @@
-#include "operator/observe/sql_objects.h"
+#include "operator/act/sql_session.h"
 
 #include <errno.h>
 
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "operator/observe/ask_priv.h"
-#include "operator/observe/grants.h"
+#include "operator/act/fe_priv.h"
+#include "operator/act/grants.h"
 
 enum { CONNECT_MS = 5000, STATEMENT_MS = 15000, STATEMENT_MAX = 16 * 1024, PASSWORD_POLICY = 1819 };
 enum listing { DATABASES, ROLES, USERS, ROLE_GRANTS, USER_GRANTS, ROLE_EDGES, LISTINGS };
 
-struct observe_sql {
+struct act_sql {
 	struct ask ask;
 	struct mysqlc *root;
 	struct mysqlc_result lists[LISTINGS];
@@ -19,13 +19,12 @@ struct observe_sql {
 
 static bool has_lost_lease(void *arg)
 {
-	const struct observe_fe_config *config = ((const struct observe_sql *)arg)->ask.config;
+	const struct act_fe_config *config = ((const struct act_sql *)arg)->ask.config;
 	return !config->may_write(config->arg);
 }
 
-int observe_sql_open(struct kube_client *kube, const json_t *target,
-                     const struct observe_fe_config *config, struct observe_sql **ret,
-                     struct err *err)
+int act_sql_open(struct kube_client *kube, const json_t *target, const struct act_fe_config *config,
+                 struct act_sql **ret, struct err *err)
 {
 	static const char *const queries[LISTINGS] = {
 		[DATABASES] = "SHOW DATABASES",
@@ -35,9 +34,9 @@ int observe_sql_open(struct kube_client *kube, const json_t *target,
 		[USER_GRANTS] = "SELECT * FROM sys.grants_to_users",
 		[ROLE_EDGES] = "SELECT * FROM sys.role_edges",
 	};
-	_cleanup_(observe_sql_closep) struct observe_sql *s = xcalloc(1, sizeof(*s));
+	_cleanup_(act_sql_closep) struct act_sql *s = xcalloc(1, sizeof(*s));
 	s->ask = (struct ask){ kube, target, config, deadline_in(CONNECT_MS), json_object() };
-	if (observe_open_root(&s->ask, &s->root, err) != 0)
+	if (act_open_root(&s->ask, &s->root, err) != 0)
 		return -ENOTCONN;
 	mysqlc_stop_when(s->root, has_lost_lease, s);
 	for (size_t i = 0; i < LISTINGS; i++)
@@ -48,7 +47,7 @@ int observe_sql_open(struct kube_client *kube, const json_t *target,
 	return 0;
 }
 
-void observe_sql_close(struct observe_sql *s)
+void act_sql_close(struct act_sql *s)
 {
 	if (!s)
 		return;
@@ -59,7 +58,7 @@ void observe_sql_close(struct observe_sql *s)
 	free(s);
 }
 
-static bool is_listed(const struct observe_sql *s, enum listing which, const char *name)
+static bool is_listed(const struct act_sql *s, enum listing which, const char *name)
 {
 	const struct mysqlc_result *list = &s->lists[which];
 	for (size_t i = 0; i < list->n_rows; i++)
@@ -68,9 +67,9 @@ static bool is_listed(const struct observe_sql *s, enum listing which, const cha
 	return false;
 }
 
-bool observe_sql_is_empty(const struct observe_sql *s)
+bool act_sql_is_empty(const struct act_sql *s)
 {
-	return !observe_lists_databases(&s->lists[DATABASES]);
+	return !act_lists_databases(&s->lists[DATABASES]);
 }
 
 static enum listing kind_of(const json_t *resource)
@@ -103,7 +102,7 @@ static void add_object(const json_t *resource, const char *clause, struct buf *o
 		(void)mysqlc_quote(out, data_text(resource, "spec.host"));
 }
 
-static void fail(struct observe_sql_result *result, const char *reason, const char *what,
+static void fail(struct act_sql_result *result, const char *reason, const char *what,
                  const char *why)
 {
 	if (result->reason)
@@ -113,7 +112,7 @@ static void fail(struct observe_sql_result *result, const char *reason, const ch
 }
 
 /* Returns the server's error number, 0 for success, or -1 if the statement was not answered. */
-static int execute(struct observe_sql *s, const struct buf *statement, struct err *err)
+static int execute(struct act_sql *s, const struct buf *statement, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
 	if (statement->overflow || s->broken || has_lost_lease(s)) {
@@ -125,15 +124,15 @@ static int execute(struct observe_sql *s, const struct buf *statement, struct er
 	return rc < 0 ? -1 : rc == 0 ? 0 : (int)r.server_errno;
 }
 
-static void log_change(const struct observe_sql *s, const char *statement)
+static void log_change(const struct act_sql *s, const char *statement)
 {
 	log_info("cluster=%s/%s %s", data_text(s->ask.target, "ns"),
 	         data_text(s->ask.target, "name"), statement);
 }
 
 /* For statements without secrets. refused: the reason to report if the FE rejects it. */
-static void change(struct observe_sql *s, const struct buf *statement, const char *refused,
-                   struct observe_sql_result *result)
+static void change(struct act_sql *s, const struct buf *statement, const char *refused,
+                   struct act_sql_result *result)
 {
 	struct err err = ERR_INIT;
 	int code = execute(s, statement, &err);
@@ -144,7 +143,7 @@ static void change(struct observe_sql *s, const struct buf *statement, const cha
 		log_change(s, buf_cstr(statement));
 }
 
-static bool logs_in(struct observe_sql *s, const json_t *user, const char *password)
+static bool logs_in(struct act_sql *s, const json_t *user, const char *password)
 {
 	_cleanup_(mysqlc_closep) struct mysqlc *sql = NULL;
 	s->ask.by = deadline_in(CONNECT_MS);
@@ -153,8 +152,8 @@ static bool logs_in(struct observe_sql *s, const json_t *user, const char *passw
 }
 
 /* The server's message is passed on only for the password policy, because others may quote the statement. */
-static void set_password(struct observe_sql *s, const json_t *user, bool exists,
-                         const char *password, struct observe_sql_result *result)
+static void set_password(struct act_sql *s, const json_t *user, bool exists, const char *password,
+                         struct act_sql_result *result)
 {
 	struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
@@ -177,8 +176,8 @@ static void set_password(struct observe_sql *s, const json_t *user, bool exists,
 		fail(result, "PasswordRefused", shown, err.msg);
 }
 
-static void set_locked(struct observe_sql *s, const json_t *user, bool locked,
-                       struct observe_sql_result *result)
+static void set_locked(struct act_sql *s, const json_t *user, bool locked,
+                       struct act_sql_result *result)
 {
 	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
 	(void)buf_adds(&statement, "ALTER ");
@@ -187,8 +186,8 @@ static void set_locked(struct observe_sql *s, const json_t *user, bool locked,
 	change(s, &statement, "Refused", result);
 }
 
-static void create_user(struct observe_sql *s, const json_t *user, bool exists,
-                        struct observe_sql_result *result)
+static void create_user(struct act_sql *s, const json_t *user, bool exists,
+                        struct act_sql_result *result)
 {
 	const char *name = data_text(user, "spec.passwordSecret.name"),
 		   *key = data_text(user, "spec.passwordSecret.key");
@@ -214,8 +213,7 @@ static void create_user(struct observe_sql *s, const json_t *user, bool exists,
 		json_object_set_new(result->status, "passwordVersion", json_string(version));
 }
 
-void observe_sql_create(struct observe_sql *s, const json_t *resource,
-                        struct observe_sql_result *result)
+void act_sql_create(struct act_sql *s, const json_t *resource, struct act_sql_result *result)
 {
 	autofree char *name = listed_name(resource);
 	bool exists = is_listed(s, kind_of(resource), name);
@@ -230,34 +228,33 @@ void observe_sql_create(struct observe_sql *s, const json_t *resource,
 }
 
 /* Grants or revokes the members of `these` that are not in `except`. */
-static void change_grants(struct observe_sql *s, json_t *these, const json_t *except, bool revoke,
-                          const char *account, struct observe_sql_result *result)
+static void change_grants(struct act_sql *s, json_t *these, const json_t *except, bool revoke,
+                          const char *account, struct act_sql_result *result)
 {
 	for (void *at = json_object_iter(these); at; at = json_object_iter_next(these, at)) {
 		_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
 		if (json_object_get(except, json_object_iter_key(at)))
 			continue;
-		observe_grant_statement(json_object_iter_value(at), revoke, account, &statement);
+		act_grant_statement(json_object_iter_value(at), revoke, account, &statement);
 		change(s, &statement, revoke ? "Refused" : "InvalidGrant", result);
 	}
 }
 
-static void set_grants(struct observe_sql *s, const json_t *resource, json_t *declared,
-                       struct observe_sql_result *result)
+static void set_grants(struct act_sql *s, const json_t *resource, json_t *declared,
+                       struct act_sql_result *result)
 {
 	bool user = kind_of(resource) == USERS;
 	autofree char *name = listed_name(resource);
 	_cleanup_json_ json_t *held = json_object();
 	_cleanup_buf_ struct buf account = BUF_INIT(STATEMENT_MAX);
-	observe_grants_held(&s->lists[user ? USER_GRANTS : ROLE_GRANTS], name, held);
-	observe_roles_held(&s->lists[ROLE_EDGES], user ? "TO_USER" : "TO_ROLE", name, held);
+	act_grants_held(&s->lists[user ? USER_GRANTS : ROLE_GRANTS], name, held);
+	act_roles_held(&s->lists[ROLE_EDGES], user ? "TO_USER" : "TO_ROLE", name, held);
 	add_object(resource, "", &account);
 	change_grants(s, held, declared, true, buf_cstr(&account), result);
 	change_grants(s, declared, held, false, buf_cstr(&account), result);
 }
 
-void observe_sql_grant(struct observe_sql *s, const json_t *resource,
-                       struct observe_sql_result *result)
+void act_sql_grant(struct act_sql *s, const json_t *resource, struct act_sql_result *result)
 {
 	enum listing kind = kind_of(resource);
 	autofree char *name = listed_name(resource);
@@ -266,14 +263,13 @@ void observe_sql_grant(struct observe_sql *s, const json_t *resource,
 	/* An existing user loses privileges even while its Secret is missing. */
 	if (kind == DATABASES || (result->reason && !is_listed(s, kind, name)))
 		return;
-	if (observe_grants_declared(data_get(resource, "spec"), declared, &err) < 0)
+	if (act_grants_declared(data_get(resource, "spec"), declared, &err) < 0)
 		fail(result, "InvalidGrant", "no privilege was changed", err.msg);
 	else
 		set_grants(s, resource, declared, result);
 }
 
-void observe_sql_add_user(struct observe_sql *s, const json_t *user,
-                          struct observe_sql_result *result)
+void act_sql_add_user(struct act_sql *s, const json_t *user, struct act_sql_result *result)
 {
 	autofree char *name = listed_name(user);
 	if (!is_listed(s, USERS, name))
@@ -288,7 +284,7 @@ void observe_sql_add_user(struct observe_sql *s, const json_t *user,
 	}
 }
 
-static bool is_custom_role(const struct observe_sql *s, const char *name)
+static bool is_custom_role(const struct act_sql *s, const char *name)
 {
 	const struct mysqlc_result *roles = &s->lists[ROLES];
 	for (size_t i = 0; i < roles->n_rows; i++)
@@ -298,18 +294,16 @@ static bool is_custom_role(const struct observe_sql *s, const char *name)
 }
 
 /* Only DROP ROLE also ends the privileges that cannot be declared, and the memberships by which policies exempt users. */
-static void recreate_role(struct observe_sql *s, const json_t *role,
-                          struct observe_sql_result *result)
+static void recreate_role(struct act_sql *s, const json_t *role, struct act_sql_result *result)
 {
 	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
-	observe_sql_drop(s, role, result);
+	act_sql_drop(s, role, result);
 	(void)buf_adds(&statement, "CREATE ");
 	add_object(role, "IF NOT EXISTS ", &statement);
 	change(s, &statement, "Refused", result);
 }
 
-void observe_sql_end_access(struct observe_sql *s, const json_t *resource,
-                            struct observe_sql_result *result)
+void act_sql_end_access(struct act_sql *s, const json_t *resource, struct act_sql_result *result)
 {
 	autofree char *name = listed_name(resource);
 	_cleanup_json_ json_t *none = json_object();
@@ -321,8 +315,7 @@ void observe_sql_end_access(struct observe_sql *s, const json_t *resource,
 		set_locked(s, resource, true, result);
 }
 
-void observe_sql_drop(struct observe_sql *s, const json_t *resource,
-                      struct observe_sql_result *result)
+void act_sql_drop(struct act_sql *s, const json_t *resource, struct act_sql_result *result)
 {
 	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
 	(void)buf_adds(&statement, "DROP ");

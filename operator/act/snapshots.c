@@ -1,10 +1,10 @@
-#include "operator/observe/snapshots.h"
+#include "operator/act/snapshots.h"
 
 #include <errno.h>
 
 #include "lib/data/json.h"
 #include "lib/mysql/repository.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 
 #define REPOSITORY "roost_operator"
 #define CONTINUOUS "roost_continuous_"
@@ -30,23 +30,22 @@ static int execute(struct mysqlc *sql, const char *statement, struct deadline by
 }
 
 /* FEs without a feature level reject these properties. The schedule still expires the snapshot through its RoostBackup. */
-static const json_t *retention_for(struct mysqlc *sql, const struct observe_snapshot *s)
+static const json_t *retention_for(struct mysqlc *sql, const struct act_snapshot *s)
 {
 	struct err ignored = ERR_INIT;
 	const json_t *retention = data_get(s->spec, "retention");
-	if (s->verb != OBSERVE_BACK_UP || !retention)
+	if (s->verb != ACT_BACK_UP || !retention)
 		return NULL;
 	int rc = execute(sql, "SHOW PROC '/feature_level'", deadline_in(SYNC_MS), &ignored);
 	return rc == MYSQLC_REFUSED ? NULL : retention;
 }
 
-static void add_statement(const struct observe_snapshot *s, const json_t *retention,
-                          struct buf *out)
+static void add_statement(const struct act_snapshot *s, const json_t *retention, struct buf *out)
 {
 	static const char *const words[][2] = {
-		[OBSERVE_BACK_UP] = { "BACKUP CLUSTER SNAPSHOT ", " TO " REPOSITORY },
-		[OBSERVE_RESTORE] = { "RESTORE CLUSTER SNAPSHOT ", " FROM " REPOSITORY },
-		[OBSERVE_EXPIRE] = { "DROP SNAPSHOT IF EXISTS ", " ON " REPOSITORY },
+		[ACT_BACK_UP] = { "BACKUP CLUSTER SNAPSHOT ", " TO " REPOSITORY },
+		[ACT_RESTORE] = { "RESTORE CLUSTER SNAPSHOT ", " FROM " REPOSITORY },
+		[ACT_EXPIRE] = { "DROP SNAPSHOT IF EXISTS ", " ON " REPOSITORY },
 	};
 	const char *time = data_get_str(s->spec, "pointInTime");
 	(void)buf_adds(out, time ? "RESTORE CLUSTER AS OF " : words[s->verb][0]);
@@ -73,12 +72,12 @@ static void copy_cell(const struct mysqlc_result *r, size_t row, const char *col
 		json_object_set_new(status, field, data_json_string(value, "?"));
 }
 
-static int carry_out(struct mysqlc *sql, struct observe_snapshot *s, struct err *err)
+static int carry_out(struct mysqlc *sql, struct act_snapshot *s, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result listed = { 0 }, r = { 0 };
 	_cleanup_buf_ struct buf statement = BUF_INIT(STATEMENT_MAX);
 	struct deadline by = deadline_in(STATEMENT_MS);
-	int rc = s->verb == OBSERVE_BACK_UP
+	int rc = s->verb == ACT_BACK_UP
 	                 ? mysqlc_query(sql, "SHOW SNAPSHOT ON " REPOSITORY, by, &listed, err)
 	                 : 0;
 	if (rc != 0)
@@ -101,8 +100,7 @@ static int carry_out(struct mysqlc *sql, struct observe_snapshot *s, struct err 
 	return rc;
 }
 
-static int run_once(struct mysqlc *sql, struct observe_snapshot *s, const char *clause,
-                    struct err *err)
+static int run_once(struct mysqlc *sql, struct act_snapshot *s, const char *clause, struct err *err)
 {
 	struct err ignored = ERR_INIT;
 	struct deadline by = deadline_in(STATEMENT_MS);
@@ -131,7 +129,7 @@ static int drop_outdated(struct mysqlc *sql, const struct mysqlc_result *listed,
 }
 
 /* The repository is named after its definition, so a changed location or Secret replaces it, but only once the new one is readable. */
-static int keep_continuous(struct mysqlc *sql, struct observe_snapshot *s, const char *clause,
+static int keep_continuous(struct mysqlc *sql, struct act_snapshot *s, const char *clause,
                            struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result listed = { 0 }, ranges = { 0 };
@@ -165,7 +163,7 @@ static int keep_continuous(struct mysqlc *sql, struct observe_snapshot *s, const
 	return failure && *failure ? err_set(err, -EIO, "%s", failure) : 0;
 }
 
-bool observe_lists_databases(const struct mysqlc_result *shown)
+bool act_lists_databases(const struct mysqlc_result *shown)
 {
 	static const char *const system[] = { "information_schema", "_statistics_", "sys" };
 	size_t own = shown->n_rows;
@@ -175,12 +173,12 @@ bool observe_lists_databases(const struct mysqlc_result *shown)
 	return own > 0;
 }
 
-static int check_has_databases(struct mysqlc *sql, struct observe_snapshot *s, struct err *err)
+static int check_has_databases(struct mysqlc *sql, struct act_snapshot *s, struct err *err)
 {
 	_cleanup_mysqlc_result_ struct mysqlc_result r = { 0 };
 	if (mysqlc_query(sql, "SHOW DATABASES", deadline_in(CONNECT_MS), &r, err) != 0)
 		return -EIO;
-	if (observe_lists_databases(&r))
+	if (act_lists_databases(&r))
 		return 0;
 	s->reason = "ClusterUnavailable";
 	return err_set(err, -EAGAIN,
@@ -189,13 +187,13 @@ static int check_has_databases(struct mysqlc *sql, struct observe_snapshot *s, s
 
 static bool may_write(void *arg)
 {
-	const struct observe_snapshot *s = arg;
+	const struct act_snapshot *s = arg;
 	return !s->should_stop(s->arg);
 }
 
-int observe_snapshot_run(struct kube_client *kube, struct observe_snapshot *s, struct err *err)
+int act_snapshot_run(struct kube_client *kube, struct act_snapshot *s, struct err *err)
 {
-	const struct observe_fe_config config = { .may_write = may_write, .arg = s };
+	const struct act_fe_config config = { .may_write = may_write, .arg = s };
 	_cleanup_json_ json_t *answer = json_object();
 	_cleanup_(mysqlc_closep) struct mysqlc *sql = NULL;
 	_cleanup_buf_ struct buf clause = BUF_INIT(STATEMENT_MAX);
@@ -209,13 +207,13 @@ int observe_snapshot_run(struct kube_client *kube, struct observe_snapshot *s, s
 	    mysqlc_repository_clause(s->repository, read_secret, &a, &clause, err) < 0)
 		return err->code;
 	s->reason = "ClusterUnreachable";
-	if (observe_open_root(&a, &sql, err) != 0)
+	if (act_open_root(&a, &sql, err) != 0)
 		return -ENOTCONN;
 	mysqlc_stop_when(sql, s->should_stop, s->arg);
 	if (s->skip_empty && check_has_databases(sql, s, err) < 0)
 		return err->code;
 	s->reason = "RepositoryUnreachable";
-	int rc = s->verb == OBSERVE_CONTINUE ? keep_continuous(sql, s, clause.p, err)
-	                                     : run_once(sql, s, clause.p, err);
+	int rc = s->verb == ACT_CONTINUE ? keep_continuous(sql, s, clause.p, err)
+	                                 : run_once(sql, s, clause.p, err);
 	return rc == 0 ? 0 : -EIO;
 }

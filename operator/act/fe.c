@@ -1,4 +1,4 @@
-#include "operator/observe/fe.h"
+#include "operator/act/fe.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -6,7 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
 #include "operator/observe/queue.h"
 
@@ -21,14 +21,14 @@ struct task { /* one cluster's */
 };
 
 struct lane {
-	struct observe_fe *o;
+	struct act_fe *o;
 	struct observe_queue *queue;
 	pthread_t threads[THREADS_MAX];
 	unsigned n;
 };
 
-struct observe_fe {
-	struct observe_fe_config config;
+struct act_fe {
+	struct act_fe_config config;
 	pthread_mutex_t lock;
 	struct map *tasks;
 	struct lane fast, slow; /* slow: those whose FE did not answer last time */
@@ -37,7 +37,7 @@ struct observe_fe {
 static void task_free(void *p)
 {
 	struct task *t = p;
-	observe_user_forget(data_get_str(t->target, "uid"));
+	act_user_forget(data_get_str(t->target, "uid"));
 	json_decref(t->target);
 	json_decref(t->intents);
 	json_decref(t->answer);
@@ -75,7 +75,7 @@ static void stamp(const json_t *before, json_t *answer, int64_t asked_ms)
 }
 
 /* Files the answer, which it takes over; returns when to ask again, or -1 when the cluster is gone. */
-static int64_t file_answer(struct observe_fe *o, const char *key, int64_t asked_ms, json_t *answer,
+static int64_t file_answer(struct act_fe *o, const char *key, int64_t asked_ms, json_t *answer,
                            bool *ret_tell, bool *ret_ok)
 {
 	int64_t again = -1;
@@ -102,7 +102,7 @@ static int64_t file_answer(struct observe_fe *o, const char *key, int64_t asked_
 static void ask_one(struct lane *lane, struct kube_client *kube, struct http_client *http,
                     const char *key)
 {
-	struct observe_fe *o = lane->o;
+	struct act_fe *o = lane->o;
 	_cleanup_json_ json_t *target = NULL, *intents = NULL;
 	bool tell = false, ok = false;
 	pthread_mutex_lock(&o->lock);
@@ -116,7 +116,7 @@ static void ask_one(struct lane *lane, struct kube_client *kube, struct http_cli
 	if (!target)
 		return;
 	int64_t began = clock_mono_us();
-	json_t *answer = observe_ask(kube, http, target, intents, &o->config,
+	json_t *answer = act_fe_poll(kube, http, target, intents, &o->config,
 	                             lane == &o->slow ? ASK_PATIENT_MS : ASK_MS);
 	observe_time(OBSERVE_ASK_TIME, clock_mono_us() - began);
 	if (!data_get_bool(answer, "ok", false))
@@ -149,7 +149,7 @@ static void *lane_thread(void *arg)
 }
 
 /* ---- life ---- */
-static int lane_start(struct observe_fe *o, struct lane *lane, unsigned n, struct err *err)
+static int lane_start(struct act_fe *o, struct lane *lane, unsigned n, struct err *err)
 {
 	lane->o = o;
 	lane->queue = observe_queue_new();
@@ -169,9 +169,9 @@ static void lane_join(struct lane *lane)
 		pthread_join(lane->threads[i], NULL);
 }
 
-int observe_fe_new(const struct observe_fe_config *config, struct observe_fe **ret, struct err *err)
+int act_fe_new(const struct act_fe_config *config, struct act_fe **ret, struct err *err)
 {
-	_cleanup_(observe_fe_freep) struct observe_fe *o = xcalloc(1, sizeof(*o));
+	_cleanup_(act_fe_freep) struct act_fe *o = xcalloc(1, sizeof(*o));
 	o->config = *config;
 	o->tasks = map_new(task_free);
 	pthread_mutex_init(&o->lock, NULL);
@@ -191,7 +191,7 @@ int observe_fe_new(const struct observe_fe_config *config, struct observe_fe **r
 	return 0;
 }
 
-void observe_fe_free(struct observe_fe *o)
+void act_fe_free(struct act_fe *o)
 {
 	if (!o)
 		return;
@@ -205,8 +205,8 @@ void observe_fe_free(struct observe_fe *o)
 	free(o);
 }
 
-void observe_fe_set(struct observe_fe *o, const char *key, const json_t *target,
-                    const json_t *intents, int64_t ask_ms)
+void act_fe_set(struct act_fe *o, const char *key, const json_t *target, const json_t *intents,
+                int64_t ask_ms)
 {
 	pthread_mutex_lock(&o->lock);
 	struct task *t = map_get(o->tasks, key);
@@ -231,7 +231,7 @@ void observe_fe_set(struct observe_fe *o, const char *key, const json_t *target,
 		observe_queue_add(o->fast.queue, key, fresh || moved ? 0 : ask_ms);
 }
 
-void observe_fe_forget(struct observe_fe *o, const char *key)
+void act_fe_forget(struct act_fe *o, const char *key)
 {
 	pthread_mutex_lock(&o->lock);
 	map_del(o->tasks, key);
@@ -239,7 +239,7 @@ void observe_fe_forget(struct observe_fe *o, const char *key)
 }
 
 /* Its times are told by the wall clock as it is now: a clock that jumped makes no answer older or newer. */
-json_t *observe_fe_target(struct observe_fe *o, const char *key)
+json_t *act_fe_target(struct act_fe *o, const char *key)
 {
 	pthread_mutex_lock(&o->lock);
 	const struct task *t = map_get(o->tasks, key);
@@ -248,7 +248,7 @@ json_t *observe_fe_target(struct observe_fe *o, const char *key)
 	return target;
 }
 
-json_t *observe_fe_answer(struct observe_fe *o, const char *key)
+json_t *act_fe_answer(struct act_fe *o, const char *key)
 {
 	static const char *const times[] = { "at_ms", "since_ms" };
 	int64_t shift = clock_real_ms() - clock_mono_ms();

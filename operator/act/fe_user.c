@@ -9,7 +9,7 @@
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 #include "lib/kube/login.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
 
 enum { STATEMENT_MAX = 1024, RETRY_MS = 60000 };
@@ -56,7 +56,7 @@ static void note(const char *uid, bool doubt, const char *why)
 	pthread_mutex_unlock(&lock);
 }
 
-void observe_user_forget(const char *uid)
+void act_user_forget(const char *uid)
 {
 	pthread_mutex_lock(&lock);
 	if (all && uid)
@@ -64,7 +64,7 @@ void observe_user_forget(const char *uid)
 	pthread_mutex_unlock(&lock);
 }
 
-void observe_user_doubt(struct ask *a)
+void act_user_doubt(struct ask *a)
 {
 	const char *uid = data_get_str(a->target, "uid");
 	const char *state = data_get_str(a->answer, "sql_user");
@@ -148,7 +148,7 @@ static int open_anew(struct ask *a, const char *user, const char *password, stru
 	_cleanup_(mysqlc_closep) struct mysqlc *root = NULL, *own = NULL;
 	const char *uid = data_get_str(a->target, "uid");
 	struct err why = ERR_INIT;
-	int rc = observe_open_root(a, &root, err);
+	int rc = act_open_root(a, &root, err);
 	if (rc != 0)
 		return rc;
 	rc = make_user(a, root, user, password, &why);
@@ -212,7 +212,7 @@ static int open_with_password(struct ask *a, const char *user, const char *passw
                               struct mysqlc **ret, struct err *err)
 {
 	/* A new root password is root's own to set. */
-	int rc = observe_rotate_root(a, err);
+	int rc = act_rotate_root(a, err);
 	if (rc == 0)
 		rc = doubted(data_get_str(a->target, "uid"))
 		             ? -EACCES
@@ -224,16 +224,16 @@ static int open_with_password(struct ask *a, const char *user, const char *passw
 	return rc == -EACCES ? open_anew(a, user, password, ret, err) : rc;
 }
 
-int observe_open_user(struct ask *a, const char *user, struct mysqlc **ret, struct err *err)
+int act_open_user(struct ask *a, const char *user, struct mysqlc **ret, struct err *err)
 {
 	struct err why = ERR_INIT;
 	char *password = NULL;
 	if (too_soon(a))
-		return observe_open_root(a, ret, err);
+		return act_open_root(a, ret, err);
 	int rc = password_of(a, &password, &why);
 	if (rc == -EACCES) {
 		tell(a, "refused", why.msg);
-		return observe_open_root(a, ret, err);
+		return act_open_root(a, ret, err);
 	}
 	if (rc < 0)
 		return err_set(err, rc, "the SQL user's Secret: %s", why.msg);

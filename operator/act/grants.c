@@ -1,4 +1,4 @@
-#include "operator/observe/grants.h"
+#include "operator/act/grants.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -75,7 +75,7 @@ static const char *fault_of(const json_t *grant)
 	return !name && scope == CATALOG ? "CATALOG requires name" : NULL;
 }
 
-int observe_grants_declared(const json_t *spec, json_t *set, struct err *err)
+int act_grants_declared(const json_t *spec, json_t *set, struct err *err)
 {
 	DATA_EACH(role, data_get(spec, "roles"))
 		if (!str_eqs(data_str(role), "public")) /* every account has it */
@@ -92,7 +92,7 @@ int observe_grants_declared(const json_t *spec, json_t *set, struct err *err)
 	return 0;
 }
 
-void observe_grants_held(const struct mysqlc_result *rows, const char *grantee, json_t *set)
+void act_grants_held(const struct mysqlc_result *rows, const char *grantee, json_t *set)
 {
 	for (size_t i = 0; i < rows->n_rows; i++) {
 		const char *type = mysqlc_cell(rows, i, "OBJECT_TYPE"),
@@ -117,8 +117,8 @@ void observe_grants_held(const struct mysqlc_result *rows, const char *grantee, 
 	}
 }
 
-void observe_roles_held(const struct mysqlc_result *rows, const char *column, const char *grantee,
-                        json_t *set)
+void act_roles_held(const struct mysqlc_result *rows, const char *column, const char *grantee,
+                    json_t *set)
 {
 	for (size_t i = 0; i < rows->n_rows; i++) {
 		const char *role = mysqlc_cell(rows, i, "FROM_ROLE");
@@ -146,7 +146,7 @@ static void add_object(const json_t *grant, struct buf *out)
 		(void)mysqlc_quote_id(out, name);
 }
 
-void observe_grant_statement(const json_t *grant, bool revoke, const char *account, struct buf *out)
+void act_grant_statement(const json_t *grant, bool revoke, const char *account, struct buf *out)
 {
 	(void)buf_adds(out, revoke ? "REVOKE " : "GRANT ");
 	if (data_get(grant, "role")) {

@@ -3,13 +3,13 @@
  * Each second one question for each cluster, and warehouse, with roostAutoscaling; the answers come side by side, within a
  * deadline. What backends want goes to the step alone (plan/members/be_scaling.c). A 503, an answer that cannot be read or none at all changes nothing.
  * Thread: one of its own. */
-#ifndef ROOST_OPERATOR_OBSERVE_SCALE_H
-#define ROOST_OPERATOR_OBSERVE_SCALE_H
+#ifndef ROOST_OPERATOR_ACT_SCALE_H
+#define ROOST_OPERATOR_ACT_SCALE_H
 
 #include "lib/kube/client.h"
 #include "operator/observe/store.h"
 
-struct observe_scale_config {
+struct act_scale_config {
 	const struct kube_config *kube;
 	const char *url;        /* http://host:port, without a path; borrowed */
 	const char *ca_file;    /* of an https URL; NULL: the system's */
@@ -21,14 +21,13 @@ struct observe_scale_config {
 	void *arg;
 };
 
-struct observe_scale;
-int observe_scale_start(const struct observe_scale_config *config, struct observe_scale **ret,
-                        struct err *err);
-void observe_scale_free(struct observe_scale *s); /* waits for its thread */
+struct act_scale;
+int act_scale_start(const struct act_scale_config *config, struct act_scale **ret, struct err *err);
+void act_scale_free(struct act_scale *s); /* waits for its thread */
 
 /* The wish in a scaler's answer, held within [min, max]; -EINVAL when it cannot be relied on. */
-int observe_scale_wish(struct str body, int64_t min, int64_t max, int64_t *ret, struct err *err);
+int act_scale_wish(struct str body, int64_t min, int64_t max, int64_t *ret, struct err *err);
 
-DEFINE_CLEANUP(struct observe_scale, observe_scale_free)
+DEFINE_CLEANUP(struct act_scale, act_scale_free)
 
 #endif

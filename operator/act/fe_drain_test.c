@@ -9,7 +9,7 @@
 
 #include "lib/data/json.h"
 #include "lib/net/http_server.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 
 struct stage {
 	struct http_server *server; /* both: the FE's and the API server's paths */
@@ -79,7 +79,7 @@ static int stop(void **state)
 
 static void tell(struct stage *s, const char *intents)
 {
-	struct observe_fe_config config = { .kube = s->kube, .may_write = may_write, .arg = s };
+	struct act_fe_config config = { .kube = s->kube, .may_write = may_write, .arg = s };
 	_cleanup_(kube_client_freep) struct kube_client *kube = NULL;
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	_cleanup_json_ json_t *list = NULL, *answer = json_object();
@@ -91,7 +91,7 @@ static void tell(struct stage *s, const char *intents)
 	assert_int_equal(kube_client_new(s->kube, &kube, &err), 0);
 	assert_int_equal(http_client_new(NULL, &http, &err), 0);
 	struct ask a = { kube, target, &config, deadline_in(30000), answer };
-	observe_drain(&a, http, list);
+	act_drain(&a, http, list);
 }
 
 #define HERE "\"127.0.0.1\""

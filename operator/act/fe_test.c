@@ -13,7 +13,7 @@
 #include "lib/mysql/fake.h"
 #include "lib/net/http_server.h"
 #include "operator/model/live.h"
-#include "operator/observe/fe.h"
+#include "operator/act/fe.h"
 
 /* ---- the two sides ---- */
 struct stage {
@@ -76,6 +76,8 @@ static bool on_statement(void *arg, int fd, const char *sql)
 		mysqlc_fake_err(fd, 1, 1064, "not now");
 	} else {
 		snprintf(s->sent, sizeof(s->sent), "%s", sql);
+		if (strcmp(sql, "SET GLOBAL enable_query_queue_select = true") == 0)
+			s->queue = "true";
 		mysqlc_fake_ok(fd, 1);
 	}
 	return true;
@@ -184,7 +186,7 @@ static json_t *target(int port)
 static json_t *ask_as(struct stage *s, int port, const char *intents, json_t *want,
                       json_t *warehouse)
 {
-	struct observe_fe_config config = { .kube = s->kube, .may_write = may_write, .arg = s };
+	struct act_fe_config config = { .kube = s->kube, .may_write = may_write, .arg = s };
 	_cleanup_(kube_client_freep) struct kube_client *kube = NULL;
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	_cleanup_json_ json_t *t = target(port), *list = NULL;
@@ -196,7 +198,7 @@ static json_t *ask_as(struct stage *s, int port, const char *intents, json_t *wa
 	assert_int_equal(data_json_parse(str_of(intents), &list, &err), 0);
 	assert_int_equal(kube_client_new(s->kube, &kube, &err), 0);
 	assert_int_equal(http_client_new(NULL, &http, &err), 0);
-	return observe_ask(kube, http, t, list, &config, 30000);
+	return act_fe_poll(kube, http, t, list, &config, 30000);
 }
 
 static json_t *ask_wanting(struct stage *s, int port, const char *intents, json_t *want)
@@ -450,13 +452,13 @@ static void nobody_answers(void **state)
 }
 
 /* Returns how many were seen to be as old as their question: a hole takes the whole deadline. */
-static int wait_for_failures(struct observe_fe *fe, int n)
+static int wait_for_failures(struct act_fe *fe, int n)
 {
 	struct deadline by = deadline_in(60000);
 	int old = 0;
 	for (int i = 0; i < n && !deadline_passed(by);) {
 		autofree char *key = xasprintf("n/hole%d", i);
-		_cleanup_json_ json_t *a = observe_fe_answer(fe, key);
+		_cleanup_json_ json_t *a = act_fe_answer(fe, key);
 		if (!a) {
 			clock_sleep_ms(20);
 			continue;
@@ -473,41 +475,41 @@ static void black_holes_delay_nobody(void **state)
 	struct stage *s = *state;
 	int hole = 0;
 	_cleanup_(fd_closep) int fd = mysqlc_fake_listen(&hole);
-	struct observe_fe_config config = { .kube = s->kube,
-		                            .threads = 2,
-		                            .slow_threads = 1,
-		                            .changed = changed,
-		                            .may_write = may_write,
-		                            .arg = s };
-	struct observe_fe *fe = NULL;
+	struct act_fe_config config = { .kube = s->kube,
+		                        .threads = 2,
+		                        .slow_threads = 1,
+		                        .changed = changed,
+		                        .may_write = may_write,
+		                        .arg = s };
+	struct act_fe *fe = NULL;
 	_cleanup_json_ json_t *good = target(s->fe.port), *bad = target(hole), *none = json_array();
 	struct err err = ERR_INIT;
-	assert_int_equal(observe_fe_new(&config, &fe, &err), 0);
+	assert_int_equal(act_fe_new(&config, &fe, &err), 0);
 	/* Two threads, both of which a hole may hold once, for one deadline. */
 	for (int i = 0; i < 8; i++) {
 		autofree char *key = xasprintf("n/hole%d", i);
-		observe_fe_set(fe, key, bad, none, 0);
+		act_fe_set(fe, key, bad, none, 0);
 	}
 	assert_true(wait_for_failures(fe, 8) > 0);
 	/* By now every hole has failed once, and the threads for those who answer are free. */
 	int64_t began = clock_mono_ms();
-	observe_fe_set(fe, "n/c", good, none, 1);
+	act_fe_set(fe, "n/c", good, none, 1);
 	while (atomic_load(&s->told) < 1 && clock_mono_ms() - began < 60000)
 		clock_sleep_ms(5);
 	for (int i = 2; i <= 5; i++) {
-		observe_fe_set(fe, "n/c", good, none, 1);
+		act_fe_set(fe, "n/c", good, none, 1);
 		while (atomic_load(&s->told) < i && clock_mono_ms() - began < 60000)
 			clock_sleep_ms(5);
 	}
 	assert_int_equal(atomic_load(&s->told), 5);
 	assert_true(clock_mono_ms() - began < 15000);
-	_cleanup_json_ json_t *a = observe_fe_answer(fe, "n/c");
+	_cleanup_json_ json_t *a = act_fe_answer(fe, "n/c");
 	assert_true(data_get_bool(a, "ok", false));
-	_cleanup_json_ json_t *b = observe_fe_answer(fe, "n/hole3");
+	_cleanup_json_ json_t *b = act_fe_answer(fe, "n/hole3");
 	assert_false(data_get_bool(b, "ok", true));
-	observe_fe_forget(fe, "n/c");
-	assert_null(observe_fe_answer(fe, "n/c"));
-	observe_fe_free(fe);
+	act_fe_forget(fe, "n/c");
+	assert_null(act_fe_answer(fe, "n/c"));
+	act_fe_free(fe);
 }
 
 int main(void)

@@ -1,4 +1,4 @@
-#include "operator/observe/scale.h"
+#include "operator/act/scale.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -16,8 +16,8 @@
 
 enum { PERIOD_MS = 1000, ANSWER_MS = 800, TOKEN_MAX = 4096, CLUSTERS_MAX = 10000 };
 
-struct observe_scale {
-	struct observe_scale_config config;
+struct act_scale {
+	struct act_scale_config config;
 	pthread_t thread;
 	atomic_bool stop;
 };
@@ -35,7 +35,7 @@ struct question {
 typedef VEC(struct question) questions_t;
 
 struct collect {
-	const struct observe_scale_config *config;
+	const struct act_scale_config *config;
 	questions_t list;
 	VEC(char *) resting; /* clusters at rest, "namespace/name" */
 };
@@ -146,7 +146,7 @@ static void leave_resting(struct collect *c)
 }
 
 /* ---- what was answered ---- */
-int observe_scale_wish(struct str body, int64_t min, int64_t max, int64_t *ret, struct err *err)
+int act_scale_wish(struct str body, int64_t min, int64_t max, int64_t *ret, struct err *err)
 {
 	_cleanup_json_ json_t *j = NULL;
 	if (data_json_parse(body, &j, err) < 0)
@@ -163,8 +163,7 @@ int observe_scale_wish(struct str body, int64_t min, int64_t max, int64_t *ret, 
 
 /* /scale first; status.replicas at once after it, since an HPA that still reads the old number would write
  * it back. The resourceVersion keeps a wish for an older CR from undoing what a person just set. */
-static void act(struct observe_scale *s, struct kube_client *kube, const struct question *q,
-                int64_t n)
+static void act(struct act_scale *s, struct kube_client *kube, const struct question *q, int64_t n)
 {
 	struct kube_ref scale = { q->kind, q->ns, q->name, "scale" };
 	struct kube_ref status = { q->kind, q->ns, q->name, "status" };
@@ -194,7 +193,7 @@ static void act(struct observe_scale *s, struct kube_client *kube, const struct 
 		observe_metric_add(OBSERVE_WRITES_STATUS, 1);
 }
 
-static void note_forecast_error(struct observe_scale *s, const char *key, struct str body)
+static void note_forecast_error(struct act_scale *s, const char *key, struct str body)
 {
 	_cleanup_json_ json_t *error = NULL;
 	struct str member = data_span_member(body, "forecast_error");
@@ -211,15 +210,14 @@ static int count_of(const struct http_done *done, struct str body, int64_t *ret,
 	if (done->rc != 0)
 		return err_set(err, -EIO, "could not reach the scaler: %s", done->err.msg);
 	if (q->reply.status == 200)
-		return observe_scale_wish(body, q->min, q->max, ret, err);
+		return act_scale_wish(body, q->min, q->max, ret, err);
 	(void)data_json_parse(body, &refusal, NULL);
 	const char *message = data_text(refusal, "error.message");
 	return err_set(err, -EIO, "the scaler returns %d%s%s", (int)q->reply.status,
 	               *message ? ": " : "", message);
 }
 
-static void answered(struct observe_scale *s, struct kube_client *kube,
-                     const struct http_done *done)
+static void answered(struct act_scale *s, struct kube_client *kube, const struct http_done *done)
 {
 	struct question *q = done->tag;
 	struct str body = { buf_cstr(&q->reply.body), q->reply.body.len };
@@ -245,7 +243,7 @@ static void answered(struct observe_scale *s, struct kube_client *kube,
 }
 
 /* ---- one round ---- */
-static char *token_of(const struct observe_scale *s)
+static char *token_of(const struct act_scale *s)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(TOKEN_MAX);
 	if (!s->config.token_file || fd_read_file(s->config.token_file, &text, NULL) < 0)
@@ -256,7 +254,7 @@ static char *token_of(const struct observe_scale *s)
 	return str_dup(str_trim(line));
 }
 
-static void round_of(struct observe_scale *s, struct kube_client *kube, struct http_batch **batch)
+static void round_of(struct act_scale *s, struct kube_client *kube, struct http_batch **batch)
 {
 	struct collect c = { .config = &s->config };
 	struct deadline by = deadline_in(ANSWER_MS);
@@ -295,7 +293,7 @@ static void round_of(struct observe_scale *s, struct kube_client *kube, struct h
 
 static void *scale_thread(void *arg)
 {
-	struct observe_scale *s = arg;
+	struct act_scale *s = arg;
 	_cleanup_(kube_client_freep) struct kube_client *kube = NULL;
 	_cleanup_(http_batch_freep) struct http_batch *batch = NULL;
 	struct err err = ERR_INIT;
@@ -317,10 +315,9 @@ static void *scale_thread(void *arg)
 	return NULL;
 }
 
-int observe_scale_start(const struct observe_scale_config *config, struct observe_scale **ret,
-                        struct err *err)
+int act_scale_start(const struct act_scale_config *config, struct act_scale **ret, struct err *err)
 {
-	struct observe_scale *s = xcalloc(1, sizeof(*s));
+	struct act_scale *s = xcalloc(1, sizeof(*s));
 	s->config = *config;
 	if (pthread_create(&s->thread, NULL, scale_thread, s) != 0) {
 		free(s);
@@ -330,7 +327,7 @@ int observe_scale_start(const struct observe_scale_config *config, struct observ
 	return 0;
 }
 
-void observe_scale_free(struct observe_scale *s)
+void act_scale_free(struct act_scale *s)
 {
 	if (!s)
 		return;

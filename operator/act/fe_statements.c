@@ -6,13 +6,12 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "operator/model/live.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
-#include "operator/observe/warehouse.h"
 
 enum { STATEMENT_MAX = 1024 };
 
-int observe_statement(const json_t *intent, struct buf *out)
+int act_statement(const json_t *intent, struct buf *out)
 {
 	static const struct {
 		const char *act, *text;
@@ -198,17 +197,16 @@ static bool database_agrees(struct ask *a, struct mysqlc *sql, const json_t *int
 	return true;
 }
 
-void observe_carry_out(struct ask *a, struct mysqlc *sql, const json_t *intent)
+void act_carry_out(struct ask *a, struct mysqlc *sql, const json_t *intent)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(STATEMENT_MAX);
 	_cleanup_mysqlc_result_ struct mysqlc_result result = { 0 };
 	struct err err = ERR_INIT;
-	if (observe_is_warehouse_drop(intent)) {
-		observe_warehouse_drop(a->kube, sql, a->by, a->target, intent, a->config,
-		                       a->answer);
+	if (data_is(intent, "do", "drop_warehouse")) {
+		act_drop_warehouse(a, sql, intent);
 		return;
 	}
-	if (observe_statement(intent, &text) < 0 || text.overflow || !still_true(a, intent) ||
+	if (act_statement(intent, &text) < 0 || text.overflow || !still_true(a, intent) ||
 	    !database_agrees(a, sql, intent) || !a->config->may_write(a->config->arg))
 		return;
 	int rc = mysqlc_query(sql, text.p, a->by, &result, &err);

@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/net/http_server.h"
-#include "operator/observe/scale.h"
+#include "operator/act/scale.h"
 
 #define SCALING "\"roostAutoscaling\":{\"maxReplicas\":2}"
 #define CR(kind, ns, name, marks, spec)                                                  \
@@ -76,7 +76,7 @@ static void who_rests_is_not_asked_for(void **state)
 	_cleanup_(kube_config_freep) struct kube_config *k = NULL;
 	_cleanup_(observe_store_freep) struct observe_store *store =
 		observe_store_new(changed, NULL);
-	struct observe_scale *scale = NULL;
+	struct act_scale *scale = NULL;
 	struct err err = ERR_INIT;
 	for (size_t i = 0; i < ARRAY_LEN(crs); i++) {
 		_cleanup_json_ json_t *cr = NULL;
@@ -90,14 +90,14 @@ static void who_rests_is_not_asked_for(void **state)
 	                  "c}}\nclusters:\n- {name: c, cluster: {server: '%s'}}\n",
 	                  url);
 	assert_int_equal(kube_config_parse(str_of(file), NULL, &k, &err), 0);
-	struct observe_scale_config sc = {
+	struct act_scale_config sc = {
 		.kube = k, .url = url, .store = store, .may_write = yes, .serves = serves_all
 	};
-	assert_int_equal(observe_scale_start(&sc, &scale, &err), 0);
+	assert_int_equal(act_scale_start(&sc, &scale, &err), 0);
 	struct deadline by = deadline_in(30000);
 	while (atomic_load(&of_the_awake) < 4 && !deadline_passed(by))
 		clock_sleep_ms(10);
-	observe_scale_free(scale);
+	act_scale_free(scale);
 	assert_in_range(atomic_load(&of_the_awake), 4, 1000); /* two rounds */
 	assert_int_equal(atomic_load(&of_others), 0);
 	http_server_stop(server, 0);

@@ -5,24 +5,10 @@
 
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
 
 enum { CALL_MS = 1000, URL_MAX = 64 * 1024 };
-
-int64_t observe_cached_bytes(const char *text)
-{
-	static const char units[] = "KMGTP";
-	const char *at = text ? strstr(text, "DiskUsage: ") : NULL;
-	char *end = NULL;
-	double n = at ? strtod(at + 11, &end) : 0;
-	if (!at || end == at + 11 || !(n >= 0))
-		return 0;
-	const char *unit = *end ? strchr(units, *end) : NULL;
-	for (const char *u = units; unit && u <= unit; u++)
-		n *= 1024;
-	return n < 1e15 ? (int64_t)n : INT64_C(1000000000000000);
-}
 
 /* The token that FE, BE and CN of the cluster share. */
 static char *token_of(struct ask *a)
@@ -72,7 +58,7 @@ static void mark_at(struct ask *a, struct http_client *http, const json_t *inten
 		         rc ? err.msg : "refused", rc ? 0 : reply.status);
 }
 
-void observe_drain(struct ask *a, struct http_client *http, const json_t *intents)
+void act_drain(struct ask *a, struct http_client *http, const json_t *intents)
 {
 	size_t i, j;
 	const json_t *intent, *fe;

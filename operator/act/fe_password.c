@@ -6,13 +6,10 @@
 
 #include "lib/base/log.h"
 #include "lib/base/map.h"
-#include "lib/data/base64.h"
 #include "lib/data/json.h"
-#include "lib/kube/login.h"
-#include "operator/observe/ask_priv.h"
+#include "operator/act/fe_priv.h"
 #include "operator/observe/metrics.h"
 
-enum { SECRET_MAX = 1024 * 1024 }; /* of Kubernetes; a CA bundle is longer than a password */
 enum { PASSWORD_MAX = 4096, STATEMENT_MAX = 2 * PASSWORD_MAX + 64 };
 #define PREVIOUS_KEY "previous"
 
@@ -43,7 +40,7 @@ static char *remembered(struct map *const *passwords, const char *uid)
 	return copy;
 }
 
-void observe_note_root_secret(const char *uid, const json_t *secret, const char *key)
+void act_note_root_secret(const char *uid, const json_t *secret, const char *key)
 {
 	char *password = observe_secret_key(secret, key);
 	if (password && *password)
@@ -51,78 +48,10 @@ void observe_note_root_secret(const char *uid, const json_t *secret, const char 
 	mem_free_secret(password);
 }
 
-char *observe_root_password(const char *uid)
+char *act_root_password(const char *uid)
 {
 	char *password = remembered(&known, uid);
 	return password ? password : remembered(&stored, uid);
-}
-
-/* ---- what the Secret says ---- */
-static json_t *read_secret(struct ask *a, const char *name, struct err *err)
-{
-	struct kube_ref ref = { &KUBE_SECRET, data_get_str(a->target, "ns"), name, NULL };
-	json_t *secret = NULL;
-	if (kube_get(a->kube, &ref, &secret, err) == 0)
-		return secret;
-	log_warn("cluster=%s/%s secret=%s cannot be read: %s", ref.ns,
-	         data_get_str(a->target, "name"), name, err->msg);
-	return NULL;
-}
-
-char *observe_secret_key(const json_t *secret, const char *key)
-{
-	const char *text = json_string_value(json_object_get(json_object_get(secret, "data"), key));
-	_cleanup_buf_ struct buf out = BUF_INIT(SECRET_MAX);
-	if (!text || data_base64_decode(str_of(text), &out) < 0)
-		return NULL;
-	return buf_take(&out);
-}
-
-char *observe_secret(struct ask *a, const char *name, const char *key)
-{
-	struct err err = ERR_INIT;
-	_cleanup_json_ json_t *secret = name ? read_secret(a, name, &err) : NULL;
-	return observe_secret_key(secret, key);
-}
-
-static char *password_of_env(struct ask *a)
-{
-	struct kube_password p = kube_login_env(json_object_get(a->target, "env"));
-	if (p.value)
-		return xstrdup(p.value);
-	return p.secret ? observe_secret(a, p.secret, p.key) : NULL;
-}
-
-/* ---- opening ---- */
-int observe_open_as(struct ask *a, const char *user, const char *password, struct mysqlc **ret,
-                    struct err *err)
-{
-	const char *ca_secret = data_get_str(a->target, "tls.ca");
-	const char *name = data_get_str(a->target, "tls.name");
-	struct err why = ERR_INIT;
-	_cleanup_json_ json_t *secret = ca_secret ? read_secret(a, ca_secret, &why) : NULL;
-	autofree char *ca = observe_secret_key(secret, "ca.crt");
-	struct mysqlc_address address = { .host = ca_secret ? name
-		                                            : data_get_str(a->target, "host"),
-		                          .port = (int)data_get_int(a->target, "query_port", 9030),
-		                          .user = user,
-		                          .password = password,
-		                          .tls_ca = ca };
-	/* Read each time: a new CA counts from the next connection on. Never in the clear instead. */
-	int rc = 0;
-	if (ca_secret && !secret)
-		rc = err_set(err, -EKEYREJECTED, "spec.tls: Secret %s cannot be read: %s",
-		             ca_secret, why.msg);
-	else if (ca_secret && (!ca || !*ca))
-		rc = err_set(err, -EKEYREJECTED, "spec.tls: Secret %s has no ca.crt", ca_secret);
-	else
-		rc = mysqlc_open(&address, a->by, ret, err);
-	if (rc == -EKEYREJECTED) {
-		json_object_set_new(a->answer, "tls_refused", json_true());
-		if (ca && *ca)
-			err_wrap(err, "TLS to the FE, whose certificate must be for %s", name);
-	}
-	return rc;
 }
 
 static int open_with(struct ask *a, const char *password, struct mysqlc **ret, struct err *err)
@@ -170,7 +99,7 @@ static int open_by_secret(struct ask *a, struct mysqlc **ret, struct err *err)
 	const char *uid = data_get_str(a->target, "uid");
 	const char *name = data_get_str(a->target, "root_secret.name");
 	struct err why = ERR_INIT;
-	_cleanup_json_ json_t *secret = read_secret(a, name, &why);
+	_cleanup_json_ json_t *secret = observe_read_secret(a, name, &why);
 	char *fresh = observe_secret_key(secret, data_get_str(a->target, "root_secret.key"));
 	if (!fresh || !*fresh) {
 		mem_free_secret(fresh);
@@ -201,7 +130,7 @@ static int open_by_secret(struct ask *a, struct mysqlc **ret, struct err *err)
 	return rc;
 }
 
-int observe_rotate_root(struct ask *a, struct err *err)
+int act_rotate_root(struct ask *a, struct err *err)
 {
 	_cleanup_(mysqlc_closep) struct mysqlc *root = NULL;
 	const char *name = data_get_str(a->target, "root_secret.name");
@@ -212,26 +141,21 @@ int observe_rotate_root(struct ask *a, struct err *err)
 	bool same = now && last && strcmp(now, last) == 0;
 	mem_free_secret(now);
 	mem_free_secret(last);
-	return same ? 0 : observe_open_root(a, &root, err);
+	return same ? 0 : act_open_root(a, &root, err);
 }
 
-int observe_open_root(struct ask *a, struct mysqlc **ret, struct err *err)
+int act_open_root(struct ask *a, struct mysqlc **ret, struct err *err)
 {
-	int rc;
-	if (data_get_str(a->target, "root_secret.name")) {
-		rc = open_by_secret(a, ret, err);
-	} else {
-		char *password = password_of_env(a);
-		rc = open_with(a, password, ret, err);
-		mem_free_secret(password);
-	}
+	if (!data_get_str(a->target, "root_secret.name"))
+		return observe_open_root(a, ret, err);
+	int rc = open_by_secret(a, ret, err);
 	if (rc == -EACCES)
 		json_object_set_new(a->answer, "denied", json_true());
 	return rc;
 }
 
-int observe_open(struct ask *a, struct mysqlc **ret, struct err *err)
+int act_open(struct ask *a, struct mysqlc **ret, struct err *err)
 {
 	const char *user = data_get_str(a->target, "sql_user.name");
-	return user ? observe_open_user(a, user, ret, err) : observe_open_root(a, ret, err);
+	return user ? act_open_user(a, user, ret, err) : act_open_root(a, ret, err);
 }

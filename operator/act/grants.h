@@ -1,8 +1,8 @@
 /* The GRANT and REVOKE statements that give an account exactly the roles and privileges of its resource. Thread: pure functions.
  *
  * A grant set is an object whose values are {privilege, type, database?, name?, option} or {role}, keyed by their own text. */
-#ifndef ROOST_OPERATOR_OBSERVE_GRANTS_H
-#define ROOST_OPERATOR_OBSERVE_GRANTS_H
+#ifndef ROOST_OPERATOR_ACT_GRANTS_H
+#define ROOST_OPERATOR_ACT_GRANTS_H
 
 #include <jansson.h>
 
@@ -10,14 +10,13 @@
 #include "lib/mysql/client.h"
 
 /* Adds spec.roles and spec.grants to the set. -EINVAL names the first malformed grant. */
-int observe_grants_declared(const json_t *spec, json_t *set, struct err *err);
+int act_grants_declared(const json_t *spec, json_t *set, struct err *err);
 /* Each adds the rows of one grantee: of sys.grants_to_users or sys.grants_to_roles, and of sys.role_edges. Privileges that a
  * resource cannot declare are skipped. */
-void observe_grants_held(const struct mysqlc_result *rows, const char *grantee, json_t *set);
-void observe_roles_held(const struct mysqlc_result *rows, const char *column, const char *grantee,
-                        json_t *set);
+void act_grants_held(const struct mysqlc_result *rows, const char *grantee, json_t *set);
+void act_roles_held(const struct mysqlc_result *rows, const char *column, const char *grantee,
+                    json_t *set);
 /* account: "USER 'a'@'%'" or "ROLE 'r'". */
-void observe_grant_statement(const json_t *grant, bool revoke, const char *account,
-                             struct buf *out);
+void act_grant_statement(const json_t *grant, bool revoke, const char *account, struct buf *out);
 
 #endif

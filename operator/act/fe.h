@@ -1,6 +1,6 @@
 /* Asks each cluster's FE by itself, and carries out the statements that a step wants sent.
  *
- * One task a cluster (and one a warehouse: warehouse.h), each ask within a deadline. Clusters whose FE answers share a few threads; those whose
+ * One task a cluster (and one a warehouse), each ask within a deadline. Clusters whose FE answers share a few threads; those whose
  * FE does not are asked by threads of their own, with growing pauses, so that any number of black-holed FEs
  * delays nobody. Thread: safe. Ownership: JSON handed in is copied; answers are the caller's.
  *
@@ -13,6 +13,7 @@
  * sql_user in the answer: used|refused (with sql_user_error: root goes on)|no_secret (nobody is asked).
  * root_closed in the answer: that user is in use, and root has a password that the manifest does not name.
  * tls {ca: a Secret with ca.crt, name} in the target: over TLS to that name, or not at all; tls_refused in the answer.
+ * warehouse {ns, name, uid} in the target: the answer has multi_warehouse, and dropped after the intent drop_warehouse.
  * restore in the target: the FE may await one; in the answer: awaited|done|unsupported.
  * denied in the answer: the FE takes no password that is known; rotated: it was just changed.
  * Answer: {at_ms, since_ms, ok, error, backends [{id, host, port, alive, decommissioned, tablets, location}],
@@ -30,16 +31,16 @@
  * port, generation, warehouse, below}: sent only while the live CR still has that generation and, for a drop,
  * the FE's own list of that moment agrees: a node is dead and no live pod has its address; a backend is
  * decommissioned and holds no tablet (below: every tablet has a second replica); a follower's voters keep a living majority. */
-#ifndef ROOST_OPERATOR_OBSERVE_FE_H
-#define ROOST_OPERATOR_OBSERVE_FE_H
+#ifndef ROOST_OPERATOR_ACT_FE_H
+#define ROOST_OPERATOR_ACT_FE_H
 
 #include <jansson.h>
 
 #include "lib/kube/client.h"
 #include "operator/observe/store.h"
 
-struct observe_fe;
-struct observe_fe_config {
+struct act_fe;
+struct act_fe_config {
 	const struct kube_config *kube;
 	unsigned threads, slow_threads;
 	observe_changed_fn changed; /* an answer says something new, or was asked for */
@@ -47,28 +48,26 @@ struct observe_fe_config {
 	void *arg;
 };
 
-int observe_fe_new(const struct observe_fe_config *config, struct observe_fe **ret,
-                   struct err *err);
-void observe_fe_free(struct observe_fe *o); /* waits for its threads */
+int act_fe_new(const struct act_fe_config *config, struct act_fe **ret, struct err *err);
+void act_fe_free(struct act_fe *o); /* waits for its threads */
 
 /* What to ask from now on, and what to send first. ask_ms > 0: ask so soon, and tell whatever comes. */
-void observe_fe_set(struct observe_fe *o, const char *key, const json_t *target,
-                    const json_t *intents, int64_t ask_ms);
-void observe_fe_forget(struct observe_fe *o, const char *key);
-json_t *observe_fe_target(struct observe_fe *o, const char *key); /* a copy, or NULL */
-json_t *observe_fe_answer(struct observe_fe *o, const char *key); /* NULL: never asked */
+void act_fe_set(struct act_fe *o, const char *key, const json_t *target, const json_t *intents,
+                int64_t ask_ms);
+void act_fe_forget(struct act_fe *o, const char *key);
+json_t *act_fe_target(struct act_fe *o, const char *key); /* a copy, or NULL */
+json_t *act_fe_answer(struct act_fe *o, const char *key); /* NULL: never asked */
 /* Remembers the value of root's Secret, because an FE takes it before the operator can log in. */
-void observe_note_root_secret(const char *uid, const json_t *secret, const char *key);
+void act_note_root_secret(const char *uid, const json_t *secret, const char *key);
 /* The password that last admitted root to this cluster, or else the noted one, or NULL. Free it with mem_free_secret(). */
-char *observe_root_password(const char *uid);
+char *act_root_password(const char *uid);
 
-/* ---- inside the room (ask.c, statements.c) ---- */
 /* One ask: statements, then the lists, within ms. Always gives an answer; without at_ms and since_ms. */
-json_t *observe_ask(struct kube_client *kube, struct http_client *http, const json_t *target,
-                    const json_t *intents, const struct observe_fe_config *config, int64_t ms);
+json_t *act_fe_poll(struct kube_client *kube, struct http_client *http, const json_t *target,
+                    const json_t *intents, const struct act_fe_config *config, int64_t ms);
 /* "ALTER SYSTEM …" of an intent; -EINVAL when the host is no host. */
-int observe_statement(const json_t *intent, struct buf *out);
+int act_statement(const json_t *intent, struct buf *out);
 
-DEFINE_CLEANUP(struct observe_fe, observe_fe_free)
+DEFINE_CLEANUP(struct act_fe, act_fe_free)
 
 #endif

@@ -1,15 +1,15 @@
 /* The statements behind the backup resources, sent as root. Each operation can be repeated after an interruption.
- * Thread: blocks its caller; one at a time for a cluster, besides OBSERVE_CONTINUE. */
-#ifndef ROOST_OPERATOR_OBSERVE_SNAPSHOTS_H
-#define ROOST_OPERATOR_OBSERVE_SNAPSHOTS_H
+ * Thread: blocks its caller; one at a time for a cluster, besides ACT_CONTINUE. */
+#ifndef ROOST_OPERATOR_ACT_SNAPSHOTS_H
+#define ROOST_OPERATOR_ACT_SNAPSHOTS_H
 
-#include "operator/observe/fe.h"
+#include "operator/act/fe.h"
 
-/* OBSERVE_CONTINUE keeps the continuous backup running; without a repository, it stops it. */
-enum observe_snapshot_verb { OBSERVE_BACK_UP, OBSERVE_RESTORE, OBSERVE_EXPIRE, OBSERVE_CONTINUE };
+/* ACT_CONTINUE keeps the continuous backup running; without a repository, it stops it. */
+enum act_snapshot_verb { ACT_BACK_UP, ACT_RESTORE, ACT_EXPIRE, ACT_CONTINUE };
 
-struct observe_snapshot {
-	enum observe_snapshot_verb verb;
+struct act_snapshot {
+	enum act_snapshot_verb verb;
 	const char *name;
 	const json_t *target, *repository; /* fe.h's target; spec.repository */
 	const json_t *spec;                /* of the resource */
@@ -23,6 +23,6 @@ struct observe_snapshot {
 	int64_t bytes, uploaded_bytes; /* unchanged unless this call wrote a snapshot */
 };
 
-int observe_snapshot_run(struct kube_client *kube, struct observe_snapshot *s, struct err *err);
+int act_snapshot_run(struct kube_client *kube, struct act_snapshot *s, struct err *err);
 
 #endif
