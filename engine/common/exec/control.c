@@ -46,6 +46,7 @@ int64_t exec_mappings(struct exec *e)
 void exec_pause(struct exec *e, bool paused)
 {
 	(void)pthread_mutex_lock(&e->lock);
+	e->paused = paused;
 	if (e->stats.pid)
 		(void)kill(e->stats.pid, paused ? SIGSTOP : SIGCONT);
 	(void)pthread_mutex_unlock(&e->lock);

@@ -25,6 +25,12 @@ struct exec_use {
 	int64_t moved_ms;
 };
 
+/* How long an executor with work has sent nothing. */
+struct exec_silence {
+	int64_t ms;
+	int64_t cpu_ms; /* its CPU time when the silence was first suspicious; 0: not yet */
+};
+
 struct exec {
 	/* Set by open. */
 	enum exec_mode mode;
@@ -50,6 +56,7 @@ struct exec {
 	int64_t last_id, rss_limit, spill_limit, mappings;
 	int users, waiting, waiting_alone;
 	bool dozing;    /* the supervisor must be woken to watch a new call */
+	bool paused;    /* by exec_pause() */
 	bool alone;     /* the one call that runs wants no other beside it */
 	int bad_starts; /* in a row, up to now; why_down: what the last one failed of */
 	char *why_down;
@@ -59,7 +66,8 @@ struct exec {
 	struct buf in;
 	int64_t started_ms, start_at_ms, pause_ms;
 	struct exec_use use; /* of a parser */
-	char *refusal;       /* what the child said instead of coming up */
+	struct exec_silence silence;
+	char *refusal; /* what the child said instead of coming up */
 };
 
 /* exec.c, with write_lock: tells a child that is ready of a new limit. */

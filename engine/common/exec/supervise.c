@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "engine/common/exec/exec_priv.h"
@@ -24,6 +25,9 @@ enum {
 	ABANDONED_MS = 30000, /* a request that ignores its interrupt this long costs the child */
 	STILL_MS =
 		10000, /* a parser with a statement that uses no processor time this long is stuck */
+	/* An executor with work reports every EXEC_PROGRESS_MS. It gets as long as a silent node does. */
+	SILENT_MS = 7000,
+	WORKING_CPU_MS = 200, /* A silent executor that uses so much CPU time is only busy. */
 	READ_MAX = 256 * 1024,
 };
 
@@ -205,6 +209,7 @@ static bool read_child(struct exec *e)
 	if (n <= 0)
 		return false;
 	e->in.len += (size_t)n;
+	e->silence = (struct exec_silence){ 0 };
 	for (;;) {
 		json_t *reply = NULL;
 		struct err err = ERR_INIT;
@@ -245,14 +250,34 @@ static const char *parser_stuck(struct exec *e, int64_t id, int64_t now, const c
 	return now - u->moved_ms > STILL_MS ? "the parser process stands still" : NULL;
 }
 
+/* Counts ticks instead of the wall clock, so that a stall of the whole machine blames no executor. */
+static bool is_hung(struct exec *e, bool owes_report, int64_t elapsed_ms)
+{
+	struct exec_silence *s = &e->silence;
+	if (!owes_report) {
+		*s = (struct exec_silence){ 0 };
+		return false;
+	}
+	s->ms += MIN(elapsed_ms, 4 * (int64_t)TICK_MS);
+	if (s->ms <= 2 * (int64_t)EXEC_PROGRESS_MS)
+		return false;
+	const int64_t cpu_ms = exec_child_cpu_ms(e->pid);
+	if (!s->cpu_ms)
+		s->cpu_ms = cpu_ms;
+	if (cpu_ms - s->cpu_ms > WORKING_CPU_MS)
+		*s = (struct exec_silence){ 0 };
+	return s->ms >= SILENT_MS;
+}
+
 /* Memory and time; may end the child. */
-static void watch_child(struct exec *e)
+static void watch_child(struct exec *e, int64_t elapsed_ms)
 {
 	int64_t rss = exec_child_rss(e->pid), now = clock_mono_ms(), oldest = INT64_MAX;
 	(void)pthread_mutex_lock(&e->lock);
 	e->stats.rss = rss;
 	int64_t rss_limit = e->rss_limit;
 	int64_t parsing = e->mode == EXEC_PARSER && e->ready && e->calls ? e->calls->id : 0;
+	const bool owes_report = e->mode != EXEC_PARSER && e->ready && e->calls && !e->paused;
 	for (const struct exec_call *c = e->calls; c; c = c->next)
 		if (c->abandoned && c->abandoned_ms < oldest)
 			oldest = c->abandoned_ms;
@@ -268,6 +293,8 @@ static void watch_child(struct exec *e)
 		lose_child(e, RPC_E_OOM, why);
 	} else if (stuck) {
 		lose_child(e, code, stuck);
+	} else if (is_hung(e, owes_report, elapsed_ms)) {
+		lose_child(e, RPC_E_CRASHED, "the executor process does not respond");
 	} else if (oldest != INT64_MAX && now - oldest >= patience) {
 		lose_child(e, RPC_E_CRASHED, "the executor process does not stop a request");
 	} else if (!e->ready && now - e->started_ms > START_MS) {
@@ -331,7 +358,7 @@ void *exec_supervise(void *exec)
 		e->refusal = NULL;
 		tell_limits(e);
 		if (e->pid && clock_mono_ms() - watched >= TICK_MS / 2) {
-			watch_child(e);
+			watch_child(e, clock_mono_ms() - watched);
 			watched = clock_mono_ms();
 		}
 	}

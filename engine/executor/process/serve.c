@@ -345,15 +345,14 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 	return rc;
 }
 
-/* Returns whether another report will be due. */
+/* Returns whether another report will be due. An empty report tells the worker that this process still responds. */
 static bool report_progress(struct server *s)
 {
 	_cleanup_json_ json_t *tasks = deadline_passed(s->next_report) ? json_array() : NULL;
-	bool any = false;
 	(void)pthread_mutex_lock(&s->lock);
+	const bool any = s->jobs != NULL;
 	for (const struct job *j = s->jobs; j; j = j->next) {
 		uint64_t scanned = 0, rows = 0;
-		any |= j->progress != NULL;
 		if (!tasks || !j->progress || !j->running)
 			continue;
 		scan_progress(&j->task, &scanned, &rows);
@@ -368,7 +367,7 @@ static bool report_progress(struct server *s)
 	(void)pthread_mutex_unlock(&s->lock);
 	if (tasks)
 		s->next_report = deadline_in(EXEC_PROGRESS_MS);
-	if (json_array_size(tasks))
+	if (tasks && any)
 		(void)reply(s, -1, json_pack("{s:O}", "progress", tasks), &(struct err)ERR_INIT);
 	return any;
 }
