@@ -35,7 +35,9 @@ static int no_node(struct planner *p)
 
 static bool reads_same(const struct planner *p, size_t node, size_t other, const bool *direct)
 {
-	if (p->in->nodes[node].role != p->in->nodes[other].role)
+	/* Either role can write to object storage, which helps when a disk has just filled up. */
+	const bool any_role = data_is(p->in->output, "kind", "objects");
+	if (!any_role && p->in->nodes[node].role != p->in->nodes[other].role)
 		return false;
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;

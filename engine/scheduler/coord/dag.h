@@ -31,6 +31,7 @@ struct coord_node { /* a worker that this query may use */
 	int threads;    /* The threads of the node's executors, or 0 if unknown. */
 	int64_t memory; /* The node's memory for queries, or 0 if unknown. */
 	bool spot;
+	bool unwritable; /* Its disk is full or failing. */
 };
 
 struct coord_task {

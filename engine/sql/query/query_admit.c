@@ -90,7 +90,8 @@ static struct coord_node node_of(const struct cluster_node *from)
 		                   .role = from->role,
 		                   .threads = from->streams ? (int)threads : 0,
 		                   .memory = rpc_query_memory(from->mem_limit),
-		                   .spot = from->spot };
+		                   .spot = from->spot,
+		                   .unwritable = from->unwritable };
 	(void)snprintf(node.rpc, sizeof(node.rpc), "%s", from->rpc);
 	return node;
 }
