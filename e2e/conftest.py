@@ -11,6 +11,7 @@ import gc
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -166,9 +167,11 @@ def pytest_generate_tests(metafunc):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "cluster: runs on a real Kubernetes")
-    config.addinivalue_line("markers", "long(group): runs in that group of make test-long (tools/tiers.py), and not in make test")
+    config.addinivalue_line("markers", "long(group, cases=''): runs in that group of make test-long, and not in make test; "
+                                       "cases is a regular expression for the start of the parameters' ID")
+    config.addinivalue_line("markers", "quick: this file also runs in make test-quick, which has neither Go nor Kubernetes")
     config.addinivalue_line("markers", "soak: runs only with ROOST_SOAK=1, as in make soak")
-    for group in tiers.GROUPS:
+    for group in [*tiers.GROUPS, "any"]:
         config.addinivalue_line("markers", f"long_{group}: derived from long, for -m")
 
 
@@ -185,8 +188,8 @@ def pytest_collection():
 
 def mark_tier(item):
     file = os.path.relpath(item.path, REPO)
-    marker = item.get_closest_marker("long")
-    group = marker.args[0] if marker else tiers.group_of(file, item.name)
+    case = item.name.partition("[")[2]
+    group = next((mark.args[0] for mark in item.iter_markers("long") if re.match(mark.kwargs.get("cases", ""), case)), None)
     # Some files have a fixture of that name for an engine.
     if "cluster" in item.fixturenames and not hasattr(item.module, "cluster"):
         item.add_marker(pytest.mark.cluster)
@@ -198,7 +201,7 @@ def mark_tier(item):
             raise pytest.UsageError(f"{item.nodeid}: tools/tiers.py has no group {group} that runs {phase} tests")
         if phase == "integration" and file not in tiers.files_of(group):
             raise pytest.UsageError(f'{item.nodeid}: its group would not collect it; write long("{group}") in this file')
-        item.add_marker(pytest.mark.long(group))
+        item.add_marker("long_any")
         item.add_marker(f"long_{group}")
 
 

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>

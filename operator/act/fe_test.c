@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* Asking FEs: a fake FE and a fake API server, both on threads of their own (pthread_create in fake.h). */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* The planner's invariants, on generated states of a rollout. ROOST_SEED picks other states. */
 #include <stdlib.h>
 

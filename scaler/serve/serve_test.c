@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* The scaler's path from an FE to a caller, against a stub FE that does what it is told. */
 #include <errno.h>
 #include <pthread.h>

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* One call serves all pools of an FE; a password that comes later, is refused, and is changed (pthread_create in fake.h). */
 #include <errno.h>
 #include <setjmp.h>

@@ -16,6 +16,7 @@ def running_engine():
         yield engine
 
 
+@pytest.mark.long("variants", cases="monthly")
 @pytest.mark.parametrize("schema", range(rounds(1, 3)))
 @pytest.mark.parametrize("table", TABLES)
 def test_generated_models_agree_with_duckdb(engine, table, schema):

@@ -49,6 +49,7 @@ def create(ask, name, partitions="PARTITION BY date_trunc('day', d)", storage=LO
         f"DISTRIBUTED BY HASH(k) BUCKETS 4 PROPERTIES ({storage})")
 
 
+@pytest.mark.long("variants", cases="(?!daily)")
 @pytest.mark.parametrize(("name", "partitions"), [("daily", "PARTITION BY date_trunc('day', d)"), ("listed", "PARTITION BY (d)"),
                                                   ("computed", "PARTITION BY date_format(d, '%Y%m')"), ("single", "")])
 def test_reads_equal_a_model_while_rows_and_partitions_are_added(engine, name, partitions):

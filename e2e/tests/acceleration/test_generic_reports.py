@@ -3,6 +3,7 @@ import pytest
 from faults_fixture import Faulty, rng
 from scan_fixture import LOCAL, SHARED, USED, Both
 
+pytestmark = pytest.mark.long("variants")
 FACTS = ("SELECT range::INT AS k, (DATE '2025-01-01' + (range % 300)::INT) AS day, 'c' || range % 7 AS currency, "
          "(range % 40)::INT AS store, (range % 1000 - 500)::DECIMAL(18, 2) AS fee FROM range({}, {})")
 STAR = "FROM {t} f JOIN {t}_stores s ON s.id = f.store"

@@ -3,6 +3,7 @@ import pytest
 from faults_fixture import Faulty
 from scan_fixture import LOCAL, USED, Both
 
+pytestmark = pytest.mark.long("limits")
 ROWS = 700_000
 MEASURES = "count(*) AS n, sum(x) AS s, min(x) AS low, max(x) AS high, sum(k) AS t, min(k) AS earliest, max(k) AS latest"
 TOTALS = "count(*), sum(n * n), sum(s * (a % 7)), sum(low * (b % 5)), sum(high), sum(t), sum(earliest), sum(latest)"

@@ -7,6 +7,7 @@ import urllib.request
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
 ROWS = 400000
 JOIN = ("SELECT d.name, COUNT(*) AS n, SUM(f.v) AS s FROM kept.facts f JOIN kept.more d ON f.k = d.k "
         "WHERE f.v < 1000 GROUP BY d.name ORDER BY d.name")

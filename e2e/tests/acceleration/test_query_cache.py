@@ -106,6 +106,7 @@ def test_a_change_costs_what_it_touches(e, table):
     assert pieces(e, sql)[0] == 0
 
 
+@pytest.mark.long("limits", cases="(?!PRIMARY)")
 @pytest.mark.parametrize("form", [f"{keys} DISTRIBUTED BY HASH(k) BUCKETS 1 {place}"
                                   for keys in ("", "PRIMARY KEY(k)") for place in ("", KINDS["bucket"])])
 def test_entries_survive_compaction(e, form):
@@ -132,6 +133,7 @@ def test_entries_survive_compaction(e, form):
     e.sql("DROP TABLE c.merged FORCE")
 
 
+@pytest.mark.long("limits")
 def test_on_request_a_first_run_has_one_task_and_later_ranges_share(e):
     e.sql("CREATE TABLE c.days (p INT NOT NULL, v TINYINT) PARTITION BY RANGE(p) (START ('0') END ('8') EVERY (1)) "
           "DISTRIBUTED BY HASH(p) BUCKETS 1")

@@ -81,6 +81,7 @@ def test_explain_says_why_the_planner_declined(shop, sql, why):
     assert f"not aggregated in the scan: {why}" in explain(shop, sql)
 
 
+@pytest.mark.long("limits")
 def test_a_long_case_has_one_class_for_each_result(shop):
     branches = " ".join(f"WHEN 's{i}' THEN {'-' * (i % 2)}amount" for i in range(900))
     sql = f"SELECT sum(CASE store {branches} END) FROM sales"
@@ -138,6 +139,7 @@ def test_one_task_does_not_pair_dimensions_on_a_column_of_few_values(shop):
     assert max(map(int, re.findall(r"JOIN.*?\(rows=(\d+)", shop.profile(sql)))) < 110_000
 
 
+@pytest.mark.long("limits")
 @pytest.mark.parametrize("column", ["price", "products.id"])
 def test_a_shared_join_returns_what_either_reader_needs(shop, column):
     rows = "FROM sales JOIN products ON products.id = product WHERE price > 11"
@@ -148,6 +150,7 @@ def test_a_shared_join_returns_what_either_reader_needs(shop, column):
         assert not shop.difference(seeded)
 
 
+@pytest.mark.long("limits")
 def test_one_cn_aggregates_what_several_would_shuffle():
     with Faulty(be=0, cn=2) as engine:
         engine.sql("CREATE DATABASE d")

@@ -143,6 +143,7 @@ def test_a_view_does_not_round(shop):
     assert len(shop.sql("SELECT * FROM items [_SYNC_MV_]")) == 2
 
 
+@pytest.mark.long("variants")
 def test_a_view_created_during_an_alter_does_not_round(shop):
     def create(name, delay):
         time.sleep(max(delay, 0))
@@ -170,6 +171,7 @@ def test_a_view_created_during_an_alter_does_not_round(shop):
                 assert error.args[0] == 1356, error
 
 
+@pytest.mark.long("variants", cases=r"\d+-(?!both)")
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("number", range(ROUNDS))
 def test_a_generated_mix(engine, kind, number):

@@ -21,6 +21,7 @@ def running_engine():
         yield engine
 
 
+@pytest.mark.long("variants", cases="upserted")
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
 @pytest.mark.parametrize("table", TABLES)
 def test_generated_stars_agree_with_duckdb(engine, table, schema):
@@ -161,6 +162,7 @@ def sales_tables(engine):
     return both
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("sql", [
     "SELECT count(*), sum(n * n), sum(p * item), max(client) FROM (SELECT client, item, count(*) n, sum(price) p FROM s GROUP BY 1, 2) x",
     "SELECT client, item, count(DISTINCT shop), min(price) FROM wide WHERE area > 'area 0' AND abs(price) > 9 GROUP BY 1, 2 "
@@ -276,6 +278,7 @@ def test_lines_of_some_headers_keep_their_runtime_filter(sales):
     assert sales.check(sql.format("WHERE kind < 2")) == "a join would lose its runtime filter"
 
 
+@pytest.mark.long("variants")
 def test_a_pivot_of_many_groups_keeps_its_limit_in_the_scan(sales):
     sales.create("dues", "SELECT 'c' || k % 40009 AS client, DATE '2024-01-01' + nullif(k % 90, 7)::INT AS due, k::INT AS amount "
                  "FROM range(160000) r(k)")
@@ -286,6 +289,7 @@ def test_a_pivot_of_many_groups_keeps_its_limit_in_the_scan(sales):
     assert int(re.search(r"rows into (\d+)", sales.profile(sql))[1]) < 40009 // 2
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("owners", [1, 2])
 def test_a_pivot_of_many_groups_may_join_several_rows(sales, owners):
     sales.create(f"costs{owners}", "SELECT 'c' || k % 40009 AS client, 's' || k % 6 AS shop, k::INT AS amount FROM range(160000) r(k)")

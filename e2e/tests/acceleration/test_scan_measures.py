@@ -48,6 +48,7 @@ def close(ours, theirs):
     return ours == theirs
 
 
+@pytest.mark.long("variants")
 def test_generated_measures(both):
     chance, paths = rng("measures"), []
     for _ in range(rounds(30, 400)):

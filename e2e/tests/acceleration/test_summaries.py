@@ -122,6 +122,7 @@ def restricted(chance):
     return f"SELECT {groups}, {measures} FROM f LEFT JOIN entities e ON e.code = entity WHERE {scope}{period} GROUP BY 1"
 
 
+@pytest.mark.long("variants", cases="monthly")
 @pytest.mark.parametrize(("name", "keys", "place"), [
     ("upserted", "PRIMARY KEY(k)", LOCAL), ("monthly", "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)", SHARED)],
     ids=["upserted", "monthly"])
@@ -203,6 +204,7 @@ def test_generated_stars_agree_with_duckdb(engine, schema):
     assert metric(engine, "be0", "summary_hits") > before
 
 
+@pytest.mark.long("variants")
 def test_generated_reports_agree_with_duckdb(engine):
     both, chance = session(engine, "shop", "force"), rng("summarized reports")
     for name, select in tables(40_000).items():

@@ -46,6 +46,7 @@ def test_used_columns_are_warmed(node, place):
         assert both.check(REPORT) == USED
 
 
+@pytest.mark.long("variants")
 def test_a_new_cn_copies_and_warms_the_columns_of_a_lake_table():
     with Faulty(be=0, cn=1) as engine:
         endpoint = re.search(r"aws_s3_endpoint = (\S+)", engine.fe_conf)[1]
@@ -83,6 +84,7 @@ def test_new_tablets_and_a_new_executor_are_warmed():
         assert both.check(REPORT) == USED
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("text", ["{", "[]", '{"/": 1, "": {"day": 99999, "files": 3, "columns": [1], "keys": {"a": 99999}}}'])
 def test_a_damaged_list_is_ignored(text):
     with Faulty(be=1, s3=False) as engine:

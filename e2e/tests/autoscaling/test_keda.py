@@ -60,6 +60,7 @@ def bare():
         yield p
 
 
+@pytest.mark.long("operator")
 def test_operator_follows_keda_as_it_is_installed(bare, tmp_path):
     """First without KEDA: only /scale is patched. Then its CRDs appear, and the objects with them, valid to the letter."""
     with roost(bare, tmp_path, desired=3) as (namespace, scaler, _):
@@ -86,6 +87,7 @@ def test_operator_follows_keda_as_it_is_installed(bare, tmp_path):
         wait_until("the fast path goes on", lambda: replicas(bare, namespace) == 5, 30)
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("target", [("starrocks.com/v1", "StarRocksCluster", "c"), ("apps/v1", "Deployment", "c-cn")], ids=lambda t: t[1])
 def test_the_operator_yields_to_an_hpa_while_it_exists(bare, tmp_path, target):
     go_modules.install(bare, go_modules.keda_crds())
@@ -108,6 +110,7 @@ def test_the_operator_yields_to_an_hpa_while_it_exists(bare, tmp_path, target):
         wait_until("the operator scales again", lambda: deployed() == 6, 60)
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("hpa_of", ["operator", "user"])
 def test_a_manifest_that_ends_autoscaling_sets_the_count(bare, tmp_path, hpa_of):
     """The autoscaler still exists then: the operator and Helm both delete it afterwards."""
@@ -138,6 +141,7 @@ def test_a_manifest_that_ends_autoscaling_sets_the_count(bare, tmp_path, hpa_of)
         assert replicas(bare, namespace) == 3
 
 
+@pytest.mark.long("operator")
 def test_cns_start_but_do_not_stop_while_the_operator_is_down(bare, tmp_path, request):
     plane, namespace = bare, bare.new_namespace()
     ready = json.dumps({"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
@@ -172,6 +176,7 @@ def test_cns_start_but_do_not_stop_while_the_operator_is_down(bare, tmp_path, re
         wait_until("the operator has taken over", lambda: deployed() == {"paused": 0, "lower": 1, "higher": 1}, 120)
 
 
+@pytest.mark.long("operator")
 def test_a_warehouse_has_a_scaled_object_of_its_own(bare, tmp_path):
     """On its own /scale, with a Secret that goes when it goes; its cluster has none."""
     go_modules.install(bare, go_modules.keda_crds())
@@ -207,6 +212,7 @@ def test_a_warehouse_has_a_scaled_object_of_its_own(bare, tmp_path):
         assert len(bare.get("-n", namespace, "scaledobject")["items"]) == 1
 
 
+@pytest.mark.long("operator")
 def test_keda_s_own_pause_holds_the_fast_path(bare, tmp_path):
     go_modules.install(bare, go_modules.keda_crds())
     with roost(bare, tmp_path, desired=3) as (namespace, scaler, _):
@@ -220,6 +226,7 @@ def test_keda_s_own_pause_holds_the_fast_path(bare, tmp_path):
         wait_until("it goes on", lambda: replicas(bare, namespace) == 5, 60)
 
 
+@pytest.mark.long("operator")
 def test_the_oldest_keda_gets_what_it_knows(bare, tmp_path):
     """Its CRD has no tolerance, and a fallback of a custom resource does harm there; nothing else waits for that."""
     go_modules.install(bare, go_modules.keda_crds(go_modules.OLDEST_KEDA))
@@ -343,6 +350,7 @@ def test_the_users_scaled_object_decides(keda, tmp_path):
         assert is_steady(keda, namespace, 0, 3)
 
 
+@pytest.mark.long("operator")
 @pytest.mark.timeout(STEADY_S + 900)
 def test_a_failing_trigger_falls_back_and_is_reported(keda, tmp_path):
     """KEDA has the wrong token, while the operator reads a demand of zero."""

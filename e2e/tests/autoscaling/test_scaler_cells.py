@@ -16,6 +16,7 @@ from engine_fixture import BUILD
 from scaler_double import FAULTS, PASSWORD, PENDING, TOKEN, FeDouble, certificates
 from scaler_process import Scaler, healthy
 
+pytestmark = pytest.mark.long("operator")
 MAX_AGE_MS, WANTED = 3000, 5
 CELLS = [(kind, fault) for kind in ("roost", "starrocks") for fault in (*FAULTS, "slow-1")]
 

@@ -14,6 +14,7 @@ from engine_fixture import BUILD, Process, free_ports
 from scaler_double import PASSWORD, TOKEN, FeDouble
 from scaler_process import Scaler, healthy
 
+pytestmark = pytest.mark.long("operator")
 POOLS = 20
 # 5 s are declared. Unbounded it is 2 s for each history and 10 s for a list; a machine that is loaded gets the difference.
 LIMIT_S = 25

@@ -155,6 +155,7 @@ def test_it_asks_as_the_operators_user_and_follows_its_password(w):
     assert first not in told
 
 
+@pytest.mark.long("operator")
 def test_a_queue_that_is_off_is_no_rest(w):
     """StarRocks' default. Nobody waits, and a cluster without compute nodes would never get one."""
     scaler = begin(w, queryQueue=False)  # from the start: a question that is on its way to the FE would still switch it on
@@ -172,6 +173,7 @@ def test_a_queue_that_is_off_is_no_rest(w):
     wait_until("the queue counts", lambda: (lambda s, t: s == 200 and '"off":true' not in t)(*scaler.pool()), 60)
 
 
+@pytest.mark.long("operator")
 def test_the_documented_example_with_the_ports_of_fe_conf(w):
     begin(w, port=9035, minReplicas=0).knows()
     assert "StarRocks fails queries" in w.condition("ComputeNodeKept")["message"]
@@ -200,6 +202,7 @@ def by_a_file(w, folder, name, ours, other):
     print(scaler.says("certificate must be for"))
 
 
+@pytest.mark.long("operator")
 def test_over_tls_with_a_certificate_that_holds_or_not_at_all(w, tmp_path):
     name = f"c-fe-service.{w.namespace}.svc.cluster.local"
     ours, other, wrong = (authority(tmp_path / n, host) for n, host in (("ours", name), ("other", name), ("wrong", "elsewhere.example")))

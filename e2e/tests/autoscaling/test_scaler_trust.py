@@ -137,6 +137,7 @@ def test_all_is_replaced_while_connections_are_open(world):
     assert set(statuses) == {200, 401} and statuses.count(401) == 1
 
 
+@pytest.mark.long("operator")
 def test_what_is_no_good_changes_nothing(world):
     """Half a pair, rubbish, an empty token: what was read stays valid until it is good again."""
     port, old, new, secret, files, scaler = world

@@ -152,6 +152,7 @@ def names(plane, namespace):
     return {p["metadata"]["name"] for p in pods(plane, namespace) if "deletionTimestamp" not in p["metadata"]}
 
 
+@pytest.mark.long("operator", cases="(?!drift)")
 @pytest.mark.parametrize("announce", [taint, event("SpotRebalanceRecommendation")], ids=["drift", "rebalance"])
 def test_a_planned_disruption_loses_no_capacity(placed, announce):
     plane, namespace = placed
@@ -172,6 +173,7 @@ def test_a_planned_disruption_loses_no_capacity(placed, announce):
         recover(plane, node)
 
 
+@pytest.mark.long("operator")
 def test_a_recommendation_replaces_no_cn_on_the_same_machine(kwok_plane, kwok_namespace, tmp_path, request):
     plane, namespace = kwok_plane, kwok_namespace
     plane.fake_node("only", {"karpenter.sh/nodepool": "p", "of": "one"})
@@ -188,6 +190,7 @@ def test_a_recommendation_replaces_no_cn_on_the_same_machine(kwok_plane, kwok_na
         assert names(plane, namespace) == {warm}
 
 
+@pytest.mark.long("operator")
 def test_an_empty_machine_loses_its_startup_taint(kwok_plane, kwok_namespace, tmp_path):
     """It came for a compute node that is gone again; Karpenter consolidates only what has lost the taint."""
     starting = {"key": "roost.io/starting", "effect": "NoSchedule"}

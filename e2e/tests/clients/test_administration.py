@@ -8,6 +8,8 @@ import pytest
 from engine_fixture import Engine
 from faults_fixture import Faulty
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def engine():

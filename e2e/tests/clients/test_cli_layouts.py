@@ -13,6 +13,7 @@ from faults_fixture import rounds
 from ledger_judge import dry_run, judge, skipped_lines
 from ledger_reports import Balances, Budget, OpenedLedger, Postings, Printout, Ranking, Register
 
+pytestmark = pytest.mark.long("variants")
 NAMES = (f"d.t{n}" for n in itertools.count())
 SKIP = ["--totals", "skip"]
 ROOST = BUILD / "roost"

@@ -12,6 +12,7 @@ from engine_fixture import BUILD, Engine
 from ledger_exports import Export, xlsxwriter
 from ledger_judge import dry_run
 
+pytestmark = pytest.mark.long("variants")
 NAMES = (f"d.t{n}" for n in itertools.count())
 
 

@@ -17,6 +17,7 @@ import pytest
 from cli_fixture import command, roost
 from engine_fixture import PATIENCE, Engine
 
+pytestmark = pytest.mark.quick
 CLEAN = "day,city,zip,amount\n2025-04-03,Köln,50667,1204.50\n2025-12-24,Dresden,01067,-3.00\n"
 ROWS = [(date(2025, 4, 3), "Köln", "50667", Decimal("1204.50")), (date(2025, 12, 24), "Dresden", "01067", Decimal("-3.00"))]
 OBJECTS = [f'{{"day": "{day}", "city": {json.dumps(city)}, "zip": "{code}", "amount": {amount}}}' for day, city, code, amount in ROWS]

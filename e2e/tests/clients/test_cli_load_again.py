@@ -11,6 +11,8 @@ import pytest
 from cli_fixture import roost
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("variants")
+
 
 @pytest.fixture(scope="module")
 def engine():

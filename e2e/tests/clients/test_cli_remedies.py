@@ -7,6 +7,7 @@ from cli_fixture import roost
 from engine_fixture import BUILD, Engine
 from ledger_judge import dry_run, skipped_lines
 
+pytestmark = pytest.mark.long("variants")
 STATEMENT = "item,net|Sales,910.50|of which abroad,300.10|Costs,-600.20|Result,310.30"
 
 

@@ -12,6 +12,7 @@ from faults_fixture import rounds
 from ledger_exports import xlsxwriter
 from ledger_reports import GeneralLedger, Journal, ProfitAndLoss, Statement
 
+pytestmark = pytest.mark.long("variants")
 NAMES = (f"d.t{n}" for n in itertools.count())
 SKIP = ("--totals", "skip")
 

@@ -13,6 +13,7 @@ import pytest
 from cli_fixture import command, roost
 from engine_fixture import PATIENCE, Engine
 
+pytestmark = pytest.mark.quick
 ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
 ALL = "SELECT * FROM shop.items ORDER BY id"
 

@@ -4,10 +4,12 @@ import json
 import os
 import urllib.request
 
+import pytest
 from faults_fixture import Faulty
 from scaler_process import Scaler
 from workbench_fixture import Page
 
+pytestmark = pytest.mark.long("clients")
 FORECAST = {"timeZone": "Europe/Berlin", "workingDays": ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"],
             "closes": [{"firstWorkingDay": 1, "lastWorkingDay": -1, "from": "07:30", "until": "19:00", "replicas": 2}]}
 ENDLESS = "SELECT count(*) FROM d.t, range(100000000000000) WHERE (range + k) % 7 = {}"

@@ -13,6 +13,7 @@ import pytest
 from engine_fixture import BUILD, REPO, Engine
 from lake_fixture import Lake
 
+pytestmark = pytest.mark.long("clients")
 PROJECT = REPO / "e2e/tests/testdata/dbt"
 
 

@@ -62,6 +62,7 @@ def binds(said, row=ROW):
     assert "1054" in said["error"] and "Unknown column 'nothing'" in said["error"]
 
 
+@pytest.mark.long("clients", cases=r"(?!connector-j\])")
 @pytest.mark.parametrize("jar, url, boolean, large", [
     ("mysql-connector-j-26.10.0", "mysql://127.0.0.1:PORT/?sslMode=DISABLED", "-7", "-5"),
     ("mysql-connector-j-26.10.0", "mysql://127.0.0.1:PORT/?sslMode=DISABLED&useServerPrepStmts=true", "-7", "-5"),
@@ -96,6 +97,7 @@ def test_jdbc(engine, jar, url, boolean, large):
     assert said["session"].startswith("true shop")
 
 
+@pytest.mark.long("clients", cases="connector")
 @pytest.mark.parametrize("driver", ["pymysql", "mysqlclient", "connector", "connector-pure", "odbc"])
 def test_python(engine, driver):
     said = run(driver, PYTHON, SOURCES / "dbapi.py", driver, engine.query_port, "")
@@ -121,6 +123,7 @@ def test_the_dialect_of_starrocks(engine):
     assert "1054" in said["error"]
 
 
+@pytest.mark.long("clients", cases="mysql")
 @pytest.mark.parametrize("dialect", ["mysql+pymysql", "starrocks"])
 def test_alembic(engine, dialect, tmp_path):
     engine.sql("CREATE DATABASE migrated")
@@ -220,6 +223,7 @@ def test_what_tools_ask(engine, tool):
     assert not refused
 
 
+@pytest.mark.long("clients")
 def test_a_client_without_the_old_method(engine):
     def login(password):
         return run("mysql 9", PYTHON, SOURCES / "mysql9.py", engine.query_port, password)["login"]
@@ -239,6 +243,7 @@ def test_a_client_without_the_old_method(engine):
         engine.sql("SET PASSWORD = ''", password=now)
 
 
+@pytest.mark.long("clients")
 @pytest.mark.parametrize("statement", ["CREATE USER ann IDENTIFIED WITH authentication_jwt",
                                        "CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt')"], ids=["user", "chain"])
 def test_connector_j_logs_in_with_a_token(tmp_path, statement):

@@ -2,10 +2,12 @@
 import contextlib
 import os
 
+import pytest
 from pymysql.constants import COMMAND
 from quorum_fixture import Quorum
 from workbench_fixture import Page
 
+pytestmark = pytest.mark.long("clients")
 RUNAWAY = "SELECT max(concat(a.memo, b.memo)) FROM journal a JOIN journal b USING (account)"
 REPORT = "/* person: {}, dashboard: Close */ SELECT account, sum(amount * amount) FROM journal WHERE account <> {} GROUP BY 1"
 

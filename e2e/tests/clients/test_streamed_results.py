@@ -85,6 +85,7 @@ def smaller_tablet(engine):
     return "be0" if int(tablet["BackendId"]) == int(engine.nodes("be")[0]["BackendId"]) else "be1", tablet
 
 
+@pytest.mark.long("variants", cases="mysql-16000")
 @pytest.mark.parametrize("protocol, count, then", [("mysql", ROWS // 2 + 6, signal.SIGCONT), ("flight", ROWS, signal.SIGCONT),
                                                    ("mysql", ROWS, signal.SIGKILL)])
 def test_rows_of_one_node_arrive_before_another_has_run(engine, protocol, count, then):
@@ -167,6 +168,7 @@ def test_a_client_that_leaves_ends_the_query(engine, protocol):
         assert next(run(pausing(3000))) == (text(0), 0) and tasks(engine)
 
 
+@pytest.mark.long("variants")
 @both
 @pytest.mark.parametrize("fault, message", [("kill", "interrupted"), ("crash", "failed after rows were sent")])
 def test_a_failure_after_the_first_row_is_an_error(engine, protocol, fault, message):
@@ -185,11 +187,13 @@ def test_a_failure_after_the_first_row_is_an_error(engine, protocol, fault, mess
         assert list(run("SELECT count(*) FROM d.t")) == [(ROWS,)]
 
 
+@pytest.mark.long("variants")
 def test_a_late_overflow_is_an_error(engine):
     with pytest.raises(ERRORS, match="Overflow"):
         engine.sql(pausing(1, f"k + {2**63 - ROWS + 1}"))
 
 
+@pytest.mark.long("variants")
 def test_a_late_overflow_is_an_error_with_a_generic_plan_too(engine):
     query = f"SELECT {TEXT}, k + {2**63 - ROWS + 1} FROM d.t WHERE k < {{}} AND sleep(if(k = {ROWS - 1}, 1, 0)) IS NOT NULL"
     for end in (1, 2, 3):

@@ -12,6 +12,7 @@ from engine_fixture import BUILD, free_ports
 from faults_fixture import Faulty
 from workbench_fixture import Page
 
+pytestmark = pytest.mark.long("clients")
 ODD = "ö <b>'\"% #?\\" + "ß" * 52
 ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
 

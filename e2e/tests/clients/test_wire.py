@@ -14,6 +14,8 @@ import pytest
 from conftest import PATIENCE
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def engine():

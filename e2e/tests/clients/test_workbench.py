@@ -13,6 +13,7 @@ from engine_fixture import PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty
 from workbench_fixture import Page
 
+pytestmark = pytest.mark.long("clients")
 BY_CITY = "SELECT date_format(day, '%Y-%m') AS month, city, sum(amount) AS revenue\nFROM sales\nGROUP BY month, city\nORDER BY month, city;"
 
 

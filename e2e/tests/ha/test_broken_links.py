@@ -19,7 +19,7 @@ from engine_fixture import BUILD, PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, minio
 from partition_fixture import CutQuorum
 
-pytestmark = pytest.mark.skipif(not privileged(), reason="it creates network namespaces")
+pytestmark = [pytest.mark.long("faults"), pytest.mark.skipif(not privileged(), reason="it creates network namespaces")]
 FES, CNS, STORE = (0, 1, 2), (3, 4, 5), 6
 TOTALS = ((5000, 20000),)
 

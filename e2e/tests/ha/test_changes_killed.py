@@ -8,6 +8,7 @@ import pymysql
 import pytest
 from faults_fixture import Faulty, rng, rounds
 
+pytestmark = pytest.mark.long("faults")
 KILLS = rounds(6, 300)
 ROWS = 40
 

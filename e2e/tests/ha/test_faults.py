@@ -83,6 +83,7 @@ def test_sigkill_of_a_compute_node(engine, answers):
     print(f"{n} SIGKILL of a CN, {clients.right} queries, 0 failed")
 
 
+@pytest.mark.long("faults")
 def test_sigkill_of_a_backend_whose_tablets_have_copies(engine, answers):
     chance, n = rng("sigkill be"), rounds(4, 40)
     with Rows(engine, answers, 3, seed="sigkill be") as clients:
@@ -96,6 +97,7 @@ def test_sigkill_of_a_backend_whose_tablets_have_copies(engine, answers):
     print(f"{n} SIGKILL of a BE, {clients.right} queries, 0 failed")
 
 
+@pytest.mark.long("faults")
 def test_sigkill_of_executors(engine, answers):
     """The executor takes the blame for a query that goes wrong: its node lives, and the others' queries are run again."""
     chance, n = rng("sigkill executor"), rounds(4, 80)
@@ -114,6 +116,7 @@ def test_sigkill_of_executors(engine, answers):
     print(f"{n} SIGKILL of an executor, {clients.right} queries, 0 failed")
 
 
+@pytest.mark.long("faults")
 def test_sigkill_of_the_parser(engine, answers):
     chance, n = rng("sigkill parser"), rounds(5, 50)
     with Rows(engine, {q: answers[q] for q in LOCAL}, 2, seed="sigkill parser") as clients:
@@ -128,6 +131,7 @@ def test_sigkill_of_the_parser(engine, answers):
     print(f"{n} SIGKILL of the parser, {clients.right} queries, 0 failed")
 
 
+@pytest.mark.long("faults")
 def test_a_node_that_hangs_is_worked_around(engine, answers):
     """No connection breaks when a machine stops dead: its silence must be enough."""
     chance = rng("hang")
@@ -146,6 +150,7 @@ def test_a_node_that_hangs_is_worked_around(engine, answers):
         all_alive(engine, name[:2])
 
 
+@pytest.mark.long("faults")
 def test_a_worker_that_forgets_its_queries(engine, answers):
     """A CN that was killed and is back before anybody looked has none of the files that the next stage wants."""
     with Rows(engine, {QUERIES[-1]: answers[QUERIES[-1]]}, 3, seed="forget") as clients:
@@ -270,6 +275,7 @@ def test_sigkill_of_the_front_end_loses_nothing_acknowledged():
         print(f"{n} SIGKILL of the FE, {len(ledger.loads)} acknowledged loads, {again} asked for again, 0 lost, 0 twice")
 
 
+@pytest.mark.long("faults")
 def test_sigkill_of_everything_at_once():
     """As when the machine loses its power, but for what the kernel holds."""
     with Faulty(be=2, cn=1) as e:

@@ -22,7 +22,7 @@ from faults_fixture import SOAK, call
 from ha_fixture import Replicated
 from ledger import Ledger
 
-pytestmark = pytest.mark.skipif(not privileged(), reason="it mounts file systems")
+pytestmark = [pytest.mark.long("faults"), pytest.mark.skipif(not privileged(), reason="it mounts file systems")]
 
 
 class Ailing(Replicated):

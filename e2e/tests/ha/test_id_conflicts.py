@@ -4,6 +4,8 @@ import pymysql
 import pytest
 from ha_fixture import Replicated
 
+pytestmark = pytest.mark.long("faults")
+
 
 @pytest.fixture(scope="module")
 def cluster():

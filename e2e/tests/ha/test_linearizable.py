@@ -12,6 +12,7 @@ import time
 
 import pymysql
 
+import pytest
 from conftest import TOOLS, run
 from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
@@ -147,6 +148,7 @@ def test_as_if_there_were_one():
     assert judge([*history, {"client": 7, "write": False, "value": 1000, "call": late, "return": late + 1}]).returncode == 1
 
 
+@pytest.mark.long("faults")
 def test_cut_off():
     """Whoever is cut off may refuse, but says nothing that is old."""
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(10**6)))

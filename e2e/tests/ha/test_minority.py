@@ -14,7 +14,7 @@ from engine_fixture import PATIENCE
 from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
-pytestmark = pytest.mark.skipif(not privileged(), reason="it creates network namespaces")
+pytestmark = [pytest.mark.long("faults"), pytest.mark.skipif(not privileged(), reason="it creates network namespaces")]
 
 
 def refuses(q, fe):

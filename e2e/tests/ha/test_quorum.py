@@ -40,6 +40,7 @@ def test_any_of_them_serves(quorum):
         assert quorum.frontends(fe=fe).keys() == rows.keys()
 
 
+@pytest.mark.long("faults")
 def test_a_number_names_one_connection():
     """Also at front ends that have just joined: KILL has nothing else to go by."""
     with Quorum(fes=1, be=0) as q, contextlib.ExitStack() as stack:
@@ -146,6 +147,7 @@ def states(quorum, fe):
     return [row[5] for row in quorum.sql("SHOW RUNNING QUERIES", fe=fe)]
 
 
+@pytest.mark.long("faults")
 def test_queries_elsewhere_outlive_their_leader(busy):
     """One runs at a follower and five wait at both while the leader dies: all end well, first come first served."""
     leader, ended = busy.wait_together(), []
@@ -171,6 +173,7 @@ def test_queries_elsewhere_outlive_their_leader(busy):
     busy.wait_together()
 
 
+@pytest.mark.long("faults")
 def test_the_scaler_hears_the_same_from_each(busy):
     """And a statement is ended through any of them, whoever has it."""
     def document(fe):
@@ -225,6 +228,7 @@ def time_to_change(quorum, name, fes):
     raise AssertionError("nobody leads")
 
 
+@pytest.mark.long("faults")
 def test_no_acknowledged_change_is_lost():
     with Quorum(be=1) as q:
         q.sql("CREATE DATABASE d")
@@ -265,6 +269,7 @@ def test_no_acknowledged_change_is_lost():
             q.wait_together()
 
 
+@pytest.mark.long("faults")
 def test_what_others_cost_a_change():
     """The same table is made with three front ends and with one, in turns, so that both have the same machine."""
     on_disk = bool(os.environ.get("ROOST_SOAK"))  # a figure needs real syncs
@@ -319,6 +324,7 @@ class Reader(threading.Thread):
                         self.failed.append(error)
 
 
+@pytest.mark.long("faults")
 def test_restarts_one_by_one_are_not_noticed():
     with Quorum(be=1, fe_conf="min_graceful_exit_time_second = 1\nmax_graceful_exit_time_second = 10") as q:
         q.sql("CREATE DATABASE d")

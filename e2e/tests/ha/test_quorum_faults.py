@@ -14,6 +14,7 @@ from conftest import PATIENCE, need_privileges
 from engine_fixture import Engine
 from quorum_fixture import Quorum
 
+pytestmark = pytest.mark.long("faults")
 DISK_MIB = 64
 
 

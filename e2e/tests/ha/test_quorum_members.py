@@ -9,9 +9,11 @@ import time
 
 import pymysql
 
+import pytest
 from conftest import PATIENCE, REPO
 from quorum_fixture import Quorum
 
+pytestmark = pytest.mark.long("faults")
 SHIFTED_CLOCK = REPO / "e2e/tools/shifted_clock.c"
 
 

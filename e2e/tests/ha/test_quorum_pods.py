@@ -14,6 +14,8 @@ from formats_fixture import in_own_network
 from image_layout import lay_out
 from mysql_shim import MYSQL
 
+pytestmark = pytest.mark.long("faults")
+
 
 class Pod:
     def __init__(self, folder, number):

@@ -15,6 +15,7 @@ import pytest
 from faults_fixture import Faulty, rng, rounds
 from fault_rows import ROWS, Rows, plain
 
+pytestmark = pytest.mark.long("faults")
 QUERIES = [
     "SELECT g, count(*), sum(k), min(v), max(v) FROM d.f GROUP BY g",
     "SELECT count(*), sum(a.k + b.k) FROM d.f a JOIN d.f b ON a.k = b.k WHERE b.g < 9",

@@ -20,6 +20,7 @@ import tpc_answers
 import tpc_data
 import tpc_engine
 
+pytestmark = pytest.mark.long("faults")
 SOAK = os.environ.get("ROOST_SOAK") == "1"
 SAMPLE = 10
 

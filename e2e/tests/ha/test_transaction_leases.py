@@ -9,6 +9,8 @@ import pytest
 from engine_fixture import PATIENCE
 from quorum_fixture import Quorum
 
+pytestmark = pytest.mark.long("faults")
+
 
 @pytest.fixture
 def cluster():

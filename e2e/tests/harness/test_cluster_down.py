@@ -13,7 +13,7 @@ import pytest
 
 from conftest import PATIENCE, TOOLS, run, wait_until
 
-pytestmark = [pytest.mark.cluster, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.long("down"), pytest.mark.cluster, pytest.mark.timeout(900)]
 
 NOTHING = "left: processes 0, mounts 0, netns 0, interfaces 0, iptables rules 0, cgroups 0"
 RUN = pathlib.Path("/run/roost-cluster")

@@ -12,6 +12,8 @@ import pytest
 
 from conftest import REPO
 
+pytestmark = pytest.mark.long("packages")
+
 
 def make(*args, **env):
     clean = {k: v for k, v in os.environ.items() if k not in ("MAKEFLAGS", "MAKELEVEL", "MFLAGS")}
@@ -89,15 +91,14 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
     script("e2e/tools/lint.py", "print('a.c:1: not formatted'); exit(1)")
     script("lib/base/a_test.c", "")
     script("build/obj/clang-19-address-undefined/tests/lib/base/a_test", "#!/bin/sh\necho '[  FAILED  ] a_case'; exit 1")
-    script("e2e/tools/quick.py", "integration_files = lambda: ['e2e/test_a.py']\nslow_units = set")
     script("e2e/conftest.py", "def end_shared_plane(name): pass")
-    script("e2e/test_a.py", "def test_b(): assert 1 == 2")
+    script("e2e/tests/test_a.py", "import pytest\npytestmark = pytest.mark.quick\ndef test_b(): assert 1 == 2")
     (tmp_path / "build/venv").symlink_to(REPO / "build/venv")
     env = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "XDG_CACHE_HOME": str(tmp_path), "ROOST_TEST_WORKERS": "1"}
     done = subprocess.run([tmp_path / "e2e/tools/test", "--quick"], env=env, text=True, capture_output=True, timeout=600)
     *_, heading, a, b, c, last = done.stdout.splitlines()
     assert (done.returncode, heading, last) == (1, "failures", "3 passed, 3 failed, 0 skipped"), done.stdout + done.stderr
-    assert sorted([a, b, c]) == ["  e2e/test_a.py::test_b: assert 1 == 2", "  lib/base/a_test.c (ASan+UBSan): a_case",
+    assert sorted([a, b, c]) == ["  e2e/tests/test_a.py::test_b: assert 1 == 2", "  lib/base/a_test.c (ASan+UBSan): a_case",
                                  "  style, dependencies, prefixes: a.c:1: not formatted"]
 
 

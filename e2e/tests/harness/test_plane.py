@@ -5,9 +5,12 @@ import json
 import json
 
 
+import pytest
 from conftest import wait_until
 from operator_fixture import cr, operators, part
 from plane_fixture import Plane
+
+pytestmark = pytest.mark.long("operator")
 
 
 def test_an_operator_makes_its_objects_on_a_plane(plane, plane_namespace, plane_start):

@@ -14,13 +14,17 @@ from tools import tiers
 from worker_cpu import tree_seconds
 
 
-def test_the_groups_name_files_that_exist():
-    assert [file for file in [tiers.MAIN_JOB, *tiers.GROUP_OF_FILE] if not (REPO / file).exists()] == []
+def test_a_mark_moves_only_the_cases_that_it_names():
+    def cases(marks):
+        done = subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", marks, "e2e/tests/sql/test_cases.py"],
+                              cwd=REPO, text=True, capture_output=True, check=True)
+        return {"shared-data" in line for line in done.stdout.splitlines() if "::test_case[" in line}
+
+    assert (cases("not long_any"), cases("long_variants")) == ({False}, {True})
 
 
-def test_the_variants_name_tests_that_exist():
-    assert [(file, pattern) for file, (_, patterns) in tiers.VARIANTS_OF_FILE.items() for pattern in patterns
-            if "def test_" + re.match(r"\w*", pattern)[0] not in (REPO / file).read_text()] == []
+def test_the_main_job_exists():
+    assert tiers.MAIN_JOB in tiers.files_of("")
 
 
 def test_groups_with_changed_sources_run_first():
@@ -32,7 +36,7 @@ def test_make_test_has_the_test_of_every_mutant():
     commands = [shlex.split(command) for patch in REPO.glob("e2e/mutants/*.patch")
                 for command in re.findall(r"^# test: .* pytest .*?(e2e/tests/.*)", patch.read_text(), re.M)]
     selection = " or ".join(f"({c[0].split('/')[-1]}" + (f" and ({c[c.index('-k') + 1]}))" if "-k" in c else ")") for c in commands)
-    done = subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", "long or soak", "-k", selection,
+    done = subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", "long_any or soak", "-k", selection,
                            *{c[0] for c in commands}], cwd=REPO, env={"ROOST_SOAK": "1"}, text=True, capture_output=True)
     assert commands and done.returncode == pytest.ExitCode.NO_TESTS_COLLECTED, done.stdout + done.stderr
 

@@ -15,6 +15,7 @@ import first_job
 import pytest
 from conftest import PATIENCE, REPO, privileged, run
 
+pytestmark = pytest.mark.long("packages")
 PROGRAMS = os.environ.get("ROOST_BUILD", REPO / "build")
 
 

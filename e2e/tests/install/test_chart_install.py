@@ -34,6 +34,7 @@ def helm(plane, *args, error="", program=TOOLS / "helm"):
     return done.stdout
 
 
+@pytest.mark.long("packages")
 def test_one_command_installs_the_crds_and_a_cluster(tmp_path, each_helm):
     helm = each_helm
     newer = shutil.copytree(CHART, tmp_path / "roost")

@@ -9,6 +9,7 @@ import pytest
 from conftest import PATIENCE, REPO, TOOLS, wait_until
 from operator_fixture import operators
 
+pytestmark = pytest.mark.long("packages")
 CHART = REPO / "charts/roost"
 SECRETS = {"roost-scaler-token": "token", "roost-root-password": "password"}
 # As charts before this one did: a value made by the template, which is then part of the release.

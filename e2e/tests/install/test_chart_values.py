@@ -92,6 +92,7 @@ def test_a_job_that_says_something_else_has_another_name():
             assert seen.setdefault(name, spec) == spec, f"{value} changes {name}"
 
 
+@pytest.mark.long("packages")
 @pytest.mark.parametrize("password", [
     "it's\\7 \"a\" $PATH #2;%d", "'", "\\", "\\'", "a\\\\'' -- ", "`id` $(id)", "0815", "%s%n", "zwei\nZeilen", "Paßwort ☃", "x" * 200])
 def test_any_text_is_a_password(monkeypatch, password):
@@ -141,6 +142,7 @@ def test_the_operator_has_no_right_for_what_is_turned_off():
     assert ("roostusers", "list") in resources() - resources("operator.sqlObjects")
 
 
+@pytest.mark.long("packages")
 def test_the_packaged_chart_is_the_same(tmp_path):
     run(TOOLS / "helm", "package", CHART, "--destination", tmp_path)
     package, = pathlib.Path(tmp_path).glob("roost-*.tgz")

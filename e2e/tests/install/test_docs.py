@@ -8,6 +8,7 @@ import sys
 import pytest
 import yaml
 
+pytestmark = pytest.mark.quick
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FILES = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True).splitlines()
 PAGES = {name: (ROOT / name).read_text() for name in FILES if name.endswith(".md")}

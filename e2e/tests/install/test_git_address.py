@@ -10,6 +10,7 @@ import pytest
 import yaml
 from conftest import REPO, run
 
+pytestmark = pytest.mark.long("packages")
 SERVED = ["kustomization.yaml", "crds", "manifests"]
 
 

@@ -9,6 +9,7 @@ import yaml
 import go_modules
 from conftest import REPO, run
 
+pytestmark = pytest.mark.long("packages")
 MANIFESTS = REPO / "manifests"
 FE_TYPES = {"c6i.8xlarge", "c6in.8xlarge", "m5.8xlarge"}
 WORKER_TYPES = {"r6i.24xlarge", "m6in.24xlarge", "r6in.24xlarge", "m5n.24xlarge"}

@@ -8,6 +8,7 @@ from pymysql.converters import encoders
 
 from engine_fixture import BUILD, PATIENCE, REPO, Engine
 
+pytestmark = pytest.mark.quick
 REFERENCE = [f"reference/{name}" for name in ("types", "select", "dml", "ddl", "session", "administration", "decimals", "standard-sql")]
 GUIDES = ["dialects", "monthly-loads", "decimals", "transactions", "loading", "query-tuning", "materialized-views", "tasks", "backup",
           "tables", "workload", "security", "cache", "cli"]

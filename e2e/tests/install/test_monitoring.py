@@ -137,6 +137,7 @@ def prometheus_bin():
     return debian("prometheus") / "usr/bin"
 
 
+@pytest.mark.long("variants")
 def test_rules_fire_on_recorded_series(prometheus_bin, tmp_path):
     """promtool's own unit tests: each alert with series that must and series that must not raise it."""
     rules = yaml.safe_load((MONITORING / "rules.yaml").read_text())

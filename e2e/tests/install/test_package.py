@@ -6,6 +6,8 @@ import subprocess
 import pytest
 from conftest import PATIENCE, REPO, privileged, run
 
+pytestmark = pytest.mark.long("packages")
+
 # Runs as process 1 of a machine that has just this root; the transcript is what the README promises.
 MACHINE = """
 mount --rbind /dev "$1/dev"

@@ -16,6 +16,7 @@ from plane_fixture import Plane
 from process_kubelet import ProcessKubelet
 from scaler_double import certificates
 
+pytestmark = pytest.mark.long("packages")
 CHART, NAMESPACE = REPO / "charts/roost", "production"
 STATE = "SELECT * FROM d.local", "SELECT * FROM d.shared", "SELECT * FROM d.m", "SHOW GRANTS FOR ann", "SHOW CREATE MATERIALIZED VIEW d.m"
 

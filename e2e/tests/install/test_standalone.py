@@ -8,6 +8,7 @@ import pytest
 import yaml
 from conftest import PATIENCE, REPO, TOOLS, privileged, run, wait_until
 
+pytestmark = pytest.mark.long("packages")
 SERVICE = yaml.safe_load((REPO / "compose.yaml").read_text())["services"]["roost"]
 SCRIPT = REPO / "engine/image/standalone.sh"
 ENV = "env", "-i", f"PATH={os.environ.get('ROOST_BUILD', REPO / 'build')}:/usr/bin:/bin", "MYSQL_PWD=it's"

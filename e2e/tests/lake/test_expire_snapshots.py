@@ -11,6 +11,7 @@ from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy
 
+pytestmark = pytest.mark.long("limits")
 ALL = "older_than = now(6)"
 
 

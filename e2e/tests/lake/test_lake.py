@@ -67,6 +67,7 @@ def test_generated_tables_are_written(lake, n):
     check(lake, name, made, new)
 
 
+@pytest.mark.long("variants", cases="(?!rest)")
 @pytest.mark.parametrize("catalog", CATALOGS)
 def test_overwrite_and_manifest_merging(lake, catalog):
     name = f"{catalog}.d.merged"
@@ -118,6 +119,7 @@ def test_position_and_equality_deletes(lake):
         assert lake.sql(f"SELECT count(*) FROM rest.d.{name}") == ((2 * len(want),),)
 
 
+@pytest.mark.long("variants", cases="(?!folder)")
 @pytest.mark.parametrize("catalog", ["rest", "hive", "folder"])
 def test_no_commit_is_lost_among_many_writers(lake, catalog):
     lake.sql(f"CREATE TABLE {catalog}.d.race (id BIGINT NOT NULL, tags ARRAY<STRUCT<a TINYINT>>, m MAP<STRING, DECIMAL(5, 1)>)")
@@ -129,6 +131,7 @@ def test_no_commit_is_lost_among_many_writers(lake, catalog):
     assert table.current_snapshot().summary["total-records"] == "8"
 
 
+@pytest.mark.long("variants", cases="rest")
 @pytest.mark.parametrize("catalog", CATALOGS)
 def test_a_databases_life(lake, catalog):
     lake.sql(f"CREATE DATABASE {catalog}.life PROPERTIES ('location' = 's3://lake/life/{catalog}')")

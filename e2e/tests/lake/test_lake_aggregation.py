@@ -71,6 +71,7 @@ def test_generated_stars_on_iceberg(lake, summaries, schema):
     compare(both, star, table)
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
 def test_generated_stars_on_hive(lake, schema):
     both, star = with_dimensions(lake, f"hive{schema}")

@@ -72,6 +72,7 @@ def glue_table(lake, name, **keys):
         "Name": name, "StorageDescriptor": storage(name), "PartitionKeys": [{"Name": k, "Type": t} for k, t in keys.items()]})
 
 
+@pytest.mark.long("limits", cases="moto")
 @pytest.mark.parametrize("server", ["minio", "moto"])
 def test_encrypted_multipart_upload(lake, front, server):
     proxy, s3 = front(server), lake.aws("s3", f"http://127.0.0.1:{lake.ports_of[server]}")
@@ -153,6 +154,7 @@ def test_concurrent_queries_share_calls_and_a_refresh_opens_no_connection(lake, 
     assert lake.scalar(query + " WHERE k IN (1, 2) OR k BETWEEN 10 AND 11") == 24
 
 
+@pytest.mark.long("limits")
 def test_one_day_of_100000_partitions(lake, front):
     """SQLite evaluates the filter, because moto takes minutes for so many."""
     db = sqlite3.connect(":memory:", check_same_thread=False)

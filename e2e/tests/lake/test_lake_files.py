@@ -74,6 +74,7 @@ def many():
     return "id:bigint " + " ".join(f"c{k}:{kind}" for k, kind in enumerate(makers)), pa.table({"id": range(n)} | columns)
 
 
+@pytest.mark.long("variants", cases="(?!0.12-zlib)")
 @pytest.mark.parametrize(("version", "codec", "dictionary"), [("0.12", "zlib", 1), ("0.12", "snappy", 0), ("0.12", "zstd", 0),
                                                               ("0.11", "lz4", 1), ("0.11", "uncompressed", 0)])
 def test_orc(lake, many, version, codec, dictionary):
@@ -261,6 +262,7 @@ def test_a_json_line_of_many_objects(lake):
     lake.refused(f"SELECT a FROM {hive(lake, 'openx', 'a:int', {'cut': line[:-1]})}", "/cut: line 1")
 
 
+@pytest.mark.long("variants")
 def test_wide_binary_and_unsupported_columns(lake):
     wide = {f"a_rather_long_name_{i}": i for i in range(400)}
     columns = f"u:uniontype<int,string> w:struct<{','.join(name + ':int' for name in wide)}> s:struct<b:binary>"
@@ -390,6 +392,7 @@ def test_views_follow_an_external_table(lake):
     lake.sql("DROP MATERIALIZED VIEW d.kept")
 
 
+@pytest.mark.long("variants", cases="(?!day.ts.-date)")
 @pytest.mark.parametrize(("spec", "group", "units"), [("day(ts)", "date(ts)", 4), ("hour(ts)", "date_trunc('month', ts)", 2),
                                                       ("month(ts)", "date_trunc('day', ts)", 2), ("k", "k", 4), ("day(ts)", "k", 1)])
 def test_views_refresh_by_iceberg_partition(lake, spec, group, units):
@@ -657,6 +660,7 @@ def test_an_overwrite_conflicts_only_with_changes_of_its_partitions(lake, proxy)
     assert sorted(lake.sql("SELECT * FROM far.d.raced")) == [(1, 0), (1, 2), (2, 0)]
 
 
+@pytest.mark.long("variants")
 def test_a_bitmap_is_copied_as_an_array(lake):
     lake.sql("CREATE TABLE folder.d.members AS SELECT 1 k, to_bitmap(7) b")
     assert lake.sql("SELECT b FROM folder.d.members")[0][0] == "[7]"

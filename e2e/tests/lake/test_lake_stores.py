@@ -10,6 +10,8 @@ from engine_fixture import Engine
 from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy
 
+pytestmark = pytest.mark.long("faults")
+
 
 @pytest.fixture(scope="module")
 def lake():

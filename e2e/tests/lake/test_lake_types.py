@@ -58,6 +58,7 @@ def check_against_rows(both, sql):
     assert outcome(both, sql, "force") == expected, sql
 
 
+@pytest.mark.long("variants", cases=r"\w+-native")
 @pytest.mark.parametrize("table", TABLES)
 @pytest.mark.parametrize("shape", ["doubles", "decimals", "maps"])
 def test_generated_stars(both, star, shape, table):

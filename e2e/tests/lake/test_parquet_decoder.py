@@ -67,6 +67,7 @@ def skipped(lake, query, cause):
     return sum(map(int, re.findall(rf"(\d+) by {cause}", lake.explain("ANALYZE " + query))[:1]))
 
 
+@pytest.mark.long("variants", cases="(?!indexed)")
 @pytest.mark.parametrize("writer", WRITERS)
 def test_first_and_later_answers_equal_duckdbs(lake, duck, writer):
     body = written(duck, writer)

@@ -187,6 +187,7 @@ def test_nested_bytes(engine):
     assert read(plan(engine, "blobs", "select v from d.blobs")) == [([b"\0\xff\\A"],)]
 
 
+@pytest.mark.long("variants")
 def test_a_scan_waits_for_its_client_until_its_slot_is_needed():
     with Engine(worker_conf="roost_slots = 1") as e, contextlib.ExitStack() as links:
         e.conf = lambda _: {"http_port": e.http_port}

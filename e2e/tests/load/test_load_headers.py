@@ -125,6 +125,7 @@ def test_small_loads_share_a_transaction(engine):
     assert len({a["TxnId"] for a in answers}) < 20
 
 
+@pytest.mark.long("limits")
 def test_a_large_file_is_read_in_slices(engine):
     """The same rows whatever the file is like; quotes hold line ends where a slice could end."""
     lines = [f'{k},"a ""quoted""\n text, {k}",{k % 97}' for k in range(ROWS)]

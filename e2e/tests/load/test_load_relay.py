@@ -10,6 +10,7 @@ import pytest
 
 from faults_fixture import Faulty, call
 
+pytestmark = pytest.mark.quick
 LOAD, ROOT = "/api/d/t/_stream_load", {"Authorization": "Basic cm9vdDo="}
 
 

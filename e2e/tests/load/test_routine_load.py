@@ -197,6 +197,7 @@ def numbered(*keys):
     return [f"{k}\tv\t0" for k in keys]
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize(("start", "partitions", "paused"), [("BEGINNING", 1, True), ("END", 1, True), ("BEGINNING", 2, True),
                                                              ("BEGINNING", 1, False)])
 def test_a_recreated_topic_pauses_the_job(engine, kafka, start, partitions, paused):
@@ -235,6 +236,7 @@ def oauth(kafka, prefix, properties):
             "property.ssl.ca.pem": kafka.certificate} | {prefix + name: value for name, value in properties.items()}
 
 
+@pytest.mark.long("variants")
 def test_oauth_tokens_are_renewed(engine, kafka):
     job, prefix = Job(engine, kafka), "property.sasl.oauthbearer."
     job.send(*numbered(1))
@@ -252,6 +254,7 @@ def test_oauth_tokens_are_renewed(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_msk_iam(engine, kafka):
     job = Job(engine, kafka)
     job.send(*numbered(1))
@@ -330,6 +333,7 @@ def test_avro_types_schema_changes_and_bad_messages(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("derived", [False, True])
 def test_avro_values_keep_their_types(engine, kafka, derived):
     job = Job(engine, kafka, columns="at DATETIME, day DATE, body STRING, hr INT, cents BIGINT, loud STRING, raw VARBINARY")
@@ -345,6 +349,7 @@ def test_avro_values_keep_their_types(engine, kafka, derived):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("derived", [False, True])
 def test_nested_avro_values_keep_their_types(engine, kafka, derived):
     job = Job(engine, kafka, columns="notes ARRAY<STRING>, parts MAP<STRING, STRUCT<day DATE, amount DECIMAL(38, 2)>>, "
@@ -376,6 +381,7 @@ def test_avro_fields_in_two_cases_promoted_or_compared_as_text(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_an_avro_boolean_that_is_used_as_a_string_is_true_or_false(engine, kafka):
     uses = {"a": "concat({})", "b": "upper(ifnull({}, false))", "c": "if(k = 1, {}, 'no')", "d": "concat(if(k = 1, {}, NULL))",
             "e": "CAST({} AS STRING)", "f": "concat({} + 1)", "g": "if({} = concat(a), 'Y', 'N')"}
@@ -392,6 +398,7 @@ def event(op, before=None, after=None):
     return json.dumps({"op": op, "before": before, "after": after})
 
 
+@pytest.mark.long("variants")
 def test_debezium_deletes_despite_merge_condition(engine, kafka):
     job = Job(engine, kafka, "PRIMARY KEY (k)", columns="v INT NOT NULL")
     job.send(*(event("c", after={"k": k, "v": 5}) for k in range(4)))
@@ -422,6 +429,7 @@ def test_debezium_removes_a_row_whose_key_was_made_of_null(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("clauses", ["", "COLUMNS (k, day, v, day = date(day))"])
 def test_the_halves_of_a_key_change_fail_together(engine, kafka, clauses):
     job = Job(engine, kafka, "PRIMARY KEY (k, day) PARTITION BY RANGE (day) (PARTITION p VALUES LESS THAN ('2027-01-01'))",
@@ -502,6 +510,7 @@ def test_debezium_stores_no_placeholder_of_any_type(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_debezium_deletes_by_key_despite_a_condition(engine, kafka):
     job = Job(engine, kafka, "PRIMARY KEY (k)", columns="v STRING")
     job.send(*(json.dumps({"op": "c", "after": {"k": k, "v": v}}) for k, v in enumerate(["a", "b", "z", None])),
@@ -511,6 +520,7 @@ def test_debezium_deletes_by_key_despite_a_condition(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_a_batch_with_colliding_ids_is_repeated(engine, kafka):
     job = Job(engine, kafka, columns="id BIGINT AUTO_INCREMENT")
     job.send('{"k": 1}', '{"k": 2, "id": 1}')
@@ -520,6 +530,7 @@ def test_a_batch_with_colliding_ids_is_repeated(engine, kafka):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_an_offline_partition_does_not_stop_the_others(engine, kafka):
     running, late = Job(engine, kafka), Job(engine, kafka)
     kafka.admin("start", "second")
@@ -547,6 +558,7 @@ def test_an_offline_partition_does_not_stop_the_others(engine, kafka):
     kafka.admin("stop", "second")
 
 
+@pytest.mark.long("variants")
 def test_each_message_is_loaded_once_across_kills(engine, kafka):
     job, dice, sent = Job(engine, kafka, partitions=2), rng("routine load"), 0
     job.create(max_batch_rows=50)

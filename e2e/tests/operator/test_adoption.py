@@ -33,6 +33,7 @@ def objects_of(plane, namespace):
             for o in plane.get("-n", namespace, kind, "-l", "app.starrocks.ownerreference/name", "--show-managed-fields")["items"]}
 
 
+@pytest.mark.long("operator", cases="(?!with-cn)")
 @pytest.mark.parametrize("case", CASES)
 def test_a_cluster_of_upstream_changes_hands_and_back(kwok_plane, kwok_namespace, tmp_path, case):
     plane, ns = kwok_plane, kwok_namespace
@@ -100,6 +101,7 @@ def test_what_the_cr_drops_is_dropped_from_adopted_objects(kwok_plane, kwok_name
         wait_until("limits are gone", lambda: "limits" not in container()["resources"], 30)
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("case", ["with-cn", "with-fe-proxy"])
 def test_a_cluster_that_is_not_well_changes_hands_too(plane, plane_namespace, tmp_path, case):
     """No pod ever becomes ready (an image that cannot be pulled): whose the objects are does not wait for that."""

@@ -6,7 +6,10 @@ or one of these has changed.
 import subprocess
 import sys
 
+import pytest
 from conftest import REPO
+
+pytestmark = pytest.mark.long("operator")
 
 
 def test_every_field_is_served_and_has_a_golden():

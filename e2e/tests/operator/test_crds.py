@@ -152,6 +152,7 @@ CHANGED = {
 }
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("rule", CHANGED)
 def test_a_change_is_taken_or_refused_with_a_reason(plane, here, rule):
     name = {"metadata": {"name": f"changed-{list(CHANGED).index(rule)}"}}
@@ -208,6 +209,7 @@ def loosened(crd):
     return crd
 
 
+@pytest.mark.long("operator")
 def test_what_upstreams_schema_let_in_stays_usable(plane, plane_namespace):
     """An upgrade of the CRDs must not lock objects that break a rule: changes elsewhere, /scale and /status go on."""
     crds = [yaml.safe_load(path.read_text()) for path in CRDS]

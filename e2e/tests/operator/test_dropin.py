@@ -73,6 +73,7 @@ def test_the_chart_hands_over_what_upstreams_chart_can_say():
     assert {"--volume-name-with-hash=false", "--deny-list=a,b"} <= set(container["args"]) and "nodeAffinity" in pod["affinity"]
 
 
+@pytest.mark.long("operator")
 def test_machines_are_watched_without_the_scaler_and_no_scaler_is_asked():
     args = operator("scaler.enabled=false", "operator.watchNodes=karpenter.sh/nodepool")["containers"][0]["args"]
     assert "--watch-nodes=karpenter.sh/nodepool" in args and "--scaler-url=" in args
@@ -115,6 +116,7 @@ def account(plane, ns):
     return plane.write_kubeconfig(plane.folder / f"{ns}.kubeconfig", token)
 
 
+@pytest.mark.long("operator")
 def test_what_is_given_back_is_left_alone_warehouses_too(plane, plane_namespace, start):
     ns = plane_namespace
     a_cluster_with_a_warehouse(plane, ns)

@@ -10,6 +10,8 @@ from operator_fixture import condition, cr, part
 from plane_fixture import BIN
 from cluster_status import generic_status, make_ready, pods
 
+pytestmark = pytest.mark.long("operator")
+
 
 @pytest.fixture(scope="module")
 def kstatus():

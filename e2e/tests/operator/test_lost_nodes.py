@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from cluster_status import events, make_ready, pods, wait_cluster_ready
 from conftest import wait_until
 from operator_fixture import condition, cr, part
@@ -33,6 +34,7 @@ def test_a_cn_on_a_lost_node_is_replaced(plane, plane_namespace, plane_start):
         plane.kubectl("delete", "node", ns, check=False)
 
 
+@pytest.mark.long("operator")
 def test_an_evicted_cn_is_deleted_once_it_is_replaced(plane, plane_namespace, plane_start):
     ns = plane_namespace
     evicted = start(plane, ns, plane_start)
@@ -44,6 +46,7 @@ def test_an_evicted_cn_is_deleted_once_it_is_replaced(plane, plane_namespace, pl
     assert "the disk is full" in wait_until("an Event", lambda: events(plane, ns, "PodEnded"))[0]["message"]
 
 
+@pytest.mark.long("operator")
 def test_a_rejected_template_does_not_stop_scaling(plane, plane_namespace, plane_start):
     ns = plane_namespace
     start(plane, ns, plane_start)

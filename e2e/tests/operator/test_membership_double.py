@@ -62,6 +62,7 @@ def test_backends_are_labelled_with_their_zones(w):
         w.plane.kubectl("delete", "node", node)
 
 
+@pytest.mark.long("operator")
 def test_starrocks_may_drop_a_drained_backend_itself_and_a_hung_fe_drops_nothing(w):
     w.create(fe=(1, {}), be=(3, {"decommission": {"timeoutSeconds": 1}}))
     w.settle()
@@ -109,6 +110,7 @@ def test_followers_leave_and_the_majority_stays(w):
     assert w.hosts(w.double.frontends) == ["c-fe-0"]
 
 
+@pytest.mark.long("operator")
 def test_a_dead_follower_keeps_the_others(w):
     w.create(fe=(3, {}))
     w.settle()
@@ -133,6 +135,7 @@ def claims(w):
     return {c["metadata"]["name"]: c["metadata"]["uid"] for c in w.get("pvc")["items"]}
 
 
+@pytest.mark.long("operator")
 def test_a_dropped_fe_takes_its_claims_along(w):
     w.create(fe=(3, {"storageVolumes": META}))
     w.settle()
@@ -202,6 +205,7 @@ def test_observers_join_without_a_vote_and_change_before_those_that_vote(w):
 
 
 # ---- compute nodes ----
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("shared_data", [False, True], ids=["shared_nothing", "shared_data"])
 def test_no_ghosts_after_random_kills(w, shared_data):
     seed = int(os.environ.get("ROOST_SEED", "7"))
@@ -241,6 +245,7 @@ def test_no_ghosts_after_random_kills(w, shared_data):
     assert exact(), "a node that a pod still has was dropped"
 
 
+@pytest.mark.long("operator")
 def test_a_statefulset_of_compute_nodes_becomes_a_deployment(w):
     w.plane.apply([w.cr(fe=(1, {}), cn=(2, {}))])
     uid = w.get("src", "c")["metadata"]["uid"]
@@ -304,6 +309,7 @@ def test_an_upgrade_goes_role_by_role_and_the_leader_last(w):
     assert [r for r, _ in roles_in_order(w, ":3.3.9")] == ["fe"] * 3 + ["cn"] * 2 + ["be"] * 3
 
 
+@pytest.mark.long("operator")
 def test_no_leader_restarts_where_leadership_can_be_handed_over(w):
     w.create(fe=(3, {}))
     w.settle()
@@ -321,6 +327,7 @@ def test_no_leader_restarts_where_leadership_can_be_handed_over(w):
     assert sum("TRANSFER LEADER" in s for s in w.double.log) == 1
 
 
+@pytest.mark.long("operator")
 def test_an_upgrade_halts_at_what_fails(w):
     w.create(fe=(1, {}), be=(3, {}), cn=(1, {}))
     w.settle()
@@ -338,6 +345,7 @@ def test_an_upgrade_halts_at_what_fails(w):
 
 
 # ---- configuration ----
+@pytest.mark.long("operator")
 def test_only_what_needs_a_restart_restarts_and_only_its_users(w):
     conf = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "be-conf", "namespace": w.namespace},
             "data": {"be.conf": "mem_limit = 80%\nwrite_buffer_size = 1\n"}}
@@ -399,6 +407,7 @@ def test_volumes_grow_around_running_pods(w):
     assert uids == {p["metadata"]["uid"] for p in w.pods("be")}
 
 
+@pytest.mark.long("operator")
 def test_what_a_volume_cannot_do_holds_back_nothing_else(w):
     w.plane.apply([{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "rigid"}, "provisioner": "test/none"}])
 
@@ -433,6 +442,7 @@ def test_enabling_autoscaling_keeps_the_cns(w):
     assert w.replicas("cn") == 3
 
 
+@pytest.mark.long("operator")
 def test_an_autoscaled_number_survives_an_apply(w):
     scaling = {"roostAutoscaling": {"enabled": True, "minReplicas": 0, "maxReplicas": 9}}
     manifest = w.cr(fe=(1, {}), cn=(2, scaling))

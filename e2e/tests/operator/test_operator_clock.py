@@ -10,6 +10,7 @@ from double_fixture import World
 from fake_clock import Clock
 from fault_plane import SOAK, cluster_cr, restless_scene, sample
 
+pytestmark = pytest.mark.long("operator")
 JUMPS = ["+3h", "-5h", "+0 x2", "+30d", "-1h"]
 
 

@@ -17,6 +17,7 @@ from fault_plane import SEED, SOAK, Kept, Oracle, actions, cluster_cr, differenc
 from operator_fixture import cr, part
 from upstream_objects import all_ready, make, volumes_for
 
+pytestmark = pytest.mark.long("operator")
 SAMPLE = 4
 WHEN = ("before", "unanswered", "after")
 JOBS = int(os.environ.get("ROOST_JOBS", "5" if SOAK else "2"))

@@ -15,6 +15,7 @@ from conftest import REPO, run, wait_until
 from fault_plane import SEED, SOAK, Kept, account, difference, sample, scene
 from operator_fixture import cr, part
 
+pytestmark = pytest.mark.long("operator")
 SAMPLE, WORDS = 3, ("", "events", "patch")
 JOBS = int(os.environ.get("ROOST_JOBS", "4" if SOAK else "2"))
 # What this life does not need: no KEDA here, no Ingress, no warehouse, no claim to grow, no FE that would let a pod go, no set that

@@ -21,6 +21,7 @@ from conftest import PATIENCE, wait_until
 from fault_plane import SOAK, Kept, actions, cluster_cr, difference, restless_scene, sample, scene
 from freezing import freeze
 
+pytestmark = pytest.mark.long("operator")
 OBJECT = r"/(services|statefulsets|deployments)/c-"
 
 # name -> rules: (action, where). `times` bounds the fault; what is unbounded ends with calm().

@@ -16,12 +16,14 @@ import re
 import subprocess
 import time
 
+import pytest
 import yaml
 
 from conftest import REPO, wait_until
 from fault_plane import SEED, SOAK, Kept, Oracle, cluster_cr, difference, normal, sample, scene
 from operator_fixture import OPERATOR
 
+pytestmark = pytest.mark.long("operator")
 CRD = yaml.safe_load((REPO / "crds/starrocks.com_starrocksclusters.yaml").read_text())
 SPEC = CRD["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
 REPLAYED, SAMPLE = 200, 30

@@ -16,6 +16,8 @@ import pytest
 from conftest import wait_until
 from fault_plane import SOAK, certificate, cluster_cr, difference, sample, scene
 
+pytestmark = pytest.mark.long("operator")
+
 
 class Webhook:
     """An HTTPS server for AdmissionReview; `behave(request)` gives the response without its uid, may sleep or raise."""

@@ -1,7 +1,9 @@
 """What one cluster costs the API server, counted at the proxy between the operator and it."""
 
+import pytest
 from fault_plane import cluster_cr, restless_scene
 
+pytestmark = pytest.mark.long("operator")
 FIRST_STATUS_S = 5  # FIRST_STATUS_MS of operator/act/run.c
 
 

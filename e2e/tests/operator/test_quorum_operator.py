@@ -22,6 +22,8 @@ from operator_fixture import operators
 from image_layout import lay_out
 from mysql_shim import MYSQL
 
+pytestmark = pytest.mark.long("faults")
+
 # Of the control plane, one after the other; less than a majority cannot leave at once.
 SIZES = (3, 5, 3, 2, 1) if os.environ.get("ROOST_SOAK") else (3, 2, 1)
 

@@ -13,6 +13,7 @@ import yaml
 
 from conftest import REPO
 
+pytestmark = pytest.mark.long("operator")
 UPSTREAM = pathlib.Path(os.environ.get("ROOST_UPSTREAM", REPO.parent / "starrocks-kubernetes-operator"))
 EXAMPLES = sorted((REPO / "manifests" / "examples").glob("*.yaml"))
 # Those that a plain server refuses rightly: two address families, a device claim of a pod that has none.

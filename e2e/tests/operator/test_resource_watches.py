@@ -10,6 +10,7 @@ import go_modules
 from conftest import REPO, wait_until
 from operator_fixture import cr, operators, part
 
+pytestmark = pytest.mark.long("operator")
 RULES = yaml.safe_load((REPO / "e2e/tests/golden/roost-operator-rules.yaml").read_text())
 REPOSITORY = {"repository": {"location": "s3://roost/saved"}}
 SPECS = {"RoostBackup": REPOSITORY, "RoostRestore": REPOSITORY | {"pointInTime": "latest"},

@@ -235,6 +235,7 @@ def test_deleting_a_role_ends_its_exemption_and_activates_no_other_role(site):
         assert session.fetchall() == site.engine.sql(roles, user="cy", password="plum") == ((0, 0),)
 
 
+@pytest.mark.long("operator")
 def test_a_stuck_restore_holds_only_an_empty_cluster(site):
     repository = {"location": "s3://roost/saved"}
     site.put("RoostRestore", "stuck", snapshot="none", repository=repository | {"credentialsSecret": "lost"})
@@ -292,6 +293,7 @@ def back_up_nothing(site):
     return "monday"
 
 
+@pytest.mark.long("operator")
 def test_the_restore_command_waits_for_its_cluster(site, tmp_path):
     snapshot, output = back_up_nothing(site), tmp_path / "output"
     (tmp_path / "kubectl-roost").symlink_to(BUILD / "roost")
@@ -308,6 +310,7 @@ def test_the_restore_command_waits_for_its_cluster(site, tmp_path):
             command.kill()
 
 
+@pytest.mark.long("operator")
 def test_a_completed_restore_follows_edits(site):
     snapshot, repository = back_up_nothing(site), {"location": "s3://roost/saved"}
     site.put("RoostRestore", "c", snapshot=snapshot, repository=repository)
@@ -318,6 +321,7 @@ def test_a_completed_restore_follows_edits(site):
     site.wait("roostrestore/c", "Failed", "outside the retained range")
 
 
+@pytest.mark.long("operator")
 def test_a_completed_restore_does_not_speak_for_a_new_cluster(site):
     site.put("RoostRestore", "c", snapshot=back_up_nothing(site), repository={"location": "s3://roost/saved"})
     site.wait("roostrestore/c", "Completed")
@@ -334,6 +338,7 @@ def back_up_a_lost_shop(folder):
             lost.sql(statement)
 
 
+@pytest.mark.long("operator")
 def test_a_declared_database_does_not_block_a_restore(site, tmp_path):
     site.put("RoostDatabase", "shop", name="shop")
     back_up_a_lost_shop(tmp_path)
@@ -368,6 +373,7 @@ def test_a_cluster_accepts_no_client_until_it_is_restored(site, tmp_path):
     assert not site.plane.there("-n", site.namespace, "roostrestore", "c-initial")
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved", "credentialsSecret": "lost"}, "snapshot": "monday"}])
 def test_a_cluster_starts_empty_once_its_restore_is_removed(site):
     site.put("RoostDatabase", "shop", name="shop")
@@ -380,6 +386,7 @@ def test_a_cluster_starts_empty_once_its_restore_is_removed(site):
     site.wait("roostrestore/c-initial", "Withdrawn")
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("restore", ["named"])
 def test_a_cluster_awaits_the_restore_that_it_names(site, tmp_path):
     back_up_a_lost_shop(tmp_path)
@@ -389,6 +396,7 @@ def test_a_cluster_awaits_the_restore_that_it_names(site, tmp_path):
     assert site.engine.scalar("SELECT k FROM shop.t") == 7
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "snapshot": "monday"}])
 def test_a_failed_initial_restore_is_retried(site, tmp_path):
     site.wait("src/c", "RestoreFailed", "monday")
@@ -410,6 +418,7 @@ def test_a_cluster_that_loses_its_catalog_is_restored_again(site, tmp_path):
         site.wait("src/c", "Running")
 
 
+@pytest.mark.long("operator")
 def test_a_user_is_dropped_if_its_policy_changes_just_before_the_deletion(site):
     user = {"apiVersion": "roost.io/v1", "kind": "RoostUser", "metadata": {"name": "ann"},
             "spec": {"cluster": "c", "name": "ann", "passwordSecret": {"name": "ann"}}}
@@ -423,6 +432,7 @@ def test_a_user_is_dropped_if_its_policy_changes_just_before_the_deletion(site):
     assert not site.logs_in("ann", "plum")
 
 
+@pytest.mark.long("operator")
 def test_hibernation_does_not_fail_a_continuous_backup(site):
     def declare(**spec):
         site.put("RoostScheduledBackup", "nightly", schedule="0 0 1 1 *", suspend=True, continuous=True, **spec)
@@ -492,6 +502,7 @@ def test_the_operator_issues_the_certificate(plane, plane_namespace, tmp_path):
     assert list(plane.get("-n", plane_namespace, "secret/foreign")["data"]) == ["key"]
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("registration", ["Token", "RootPassword"])
 def test_workers_get_no_password(plane, plane_namespace, tmp_path, registration):
     def variables(resource):

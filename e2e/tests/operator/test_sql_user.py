@@ -73,6 +73,7 @@ def test_root_makes_the_user_and_does_nothing_else(w):
     assert first not in told and password(w) not in told
 
 
+@pytest.mark.long("operator")
 def test_an_fe_that_refuses_users_is_asked_as_root_and_that_is_told(w):
     w.create(fe=(1, {}), be=(2, {}))
     w.double.knows_users = False
@@ -85,6 +86,7 @@ def test_an_fe_that_refuses_users_is_asked_as_root_and_that_is_told(w):
     wait_until("and does what is to be done", lambda: w.replicas("be") == 1, 120)
 
 
+@pytest.mark.long("operator")
 def test_a_lost_answer_is_no_refusal(w):
     """An FE that falls silent while root makes the user has refused nothing: root is asked for nothing else."""
     w.create(fe=(1, {}), be=(1, {}))
@@ -100,6 +102,7 @@ def test_a_lost_answer_is_no_refusal(w):
     ask(w)
 
 
+@pytest.mark.long("operator")
 def test_a_warehouse_asks_by_that_user_too(w):
     """Until it leaves: DROP WAREHOUSE is root's."""
     w.create(shared_data=True, fe=(1, {}), cn=(1, {}))

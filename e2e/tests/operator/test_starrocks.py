@@ -11,6 +11,7 @@ from double_fixture import FeDouble, world
 from double_statements import statements
 from fe_double import Node, Refused
 
+pytestmark = pytest.mark.long("operator")
 SOAK = os.environ.get("ROOST_SOAK") == "1"
 
 

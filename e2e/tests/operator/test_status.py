@@ -21,6 +21,7 @@ from cluster_status import events, generic_status, make_ready, pods, wait_cluste
 META = [{"name": "fe-meta", "mountPath": "/opt/starrocks/fe/meta", "storageSize": "1Gi", "storageClassName": "standard"}]
 
 
+@pytest.mark.long("operator", cases="status[12]")
 @pytest.mark.parametrize("status, reason, seen_as", [
     ({"containerStatuses": [{"name": "fe", "ready": False, "restartCount": 3, "image": "i", "imageID": "i", "state": {
         "waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}}, "lastState": {
@@ -48,6 +49,7 @@ def test_a_pods_own_reason_is_the_clusters(plane, plane_namespace, plane_start, 
     wait_until("and that it is over", lambda: events(plane, ns, "Recovered"), 30)
 
 
+@pytest.mark.long("operator")
 def test_a_quota_that_forbids_pods_is_named(plane, plane_namespace, plane_start):
     """A StatefulSet has no condition for it: only Events tell."""
     ns = plane_namespace
@@ -62,6 +64,7 @@ def test_a_quota_that_forbids_pods_is_named(plane, plane_namespace, plane_start)
     wait_cluster_ready(plane, ns)
 
 
+@pytest.mark.long("operator")
 def test_no_generation_is_called_ready_before_it_rolled_out(plane, plane_namespace, plane_start):
     """Every status that says Ready for a generation must stand beside a set that has that generation's image."""
     ns = plane_namespace
@@ -86,6 +89,7 @@ def test_no_generation_is_called_ready_before_it_rolled_out(plane, plane_namespa
             raise AssertionError(f"never ready: {plane.get('-n', ns, 'src', 'c')['status']}")
 
 
+@pytest.mark.long("operator")
 def test_the_same_event_is_told_once(plane, plane_namespace, plane_start):
     ns = plane_namespace
     plane_start()
@@ -119,6 +123,7 @@ def test_a_paused_cluster_is_left_alone(plane, plane_namespace, plane_start):
                and plane.there("-n", ns, "service", "c-fe-service"), 30)
 
 
+@pytest.mark.long("operator")
 def test_a_scale_without_compute_nodes_stops_no_later_edit(plane, plane_namespace, plane_start):
     ns = plane_namespace
     plane_start()
@@ -145,6 +150,7 @@ class Logs(http.server.BaseHTTPRequestHandler):
         pass
 
 
+@pytest.mark.long("operator")
 def test_a_crash_brings_the_last_line_of_its_log(plane, plane_namespace, plane_start):
     ns = plane_namespace
     kubelet = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Logs)

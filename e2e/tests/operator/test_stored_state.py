@@ -20,6 +20,7 @@ DAY = 86400
 SAMPLES = [folder for folder in FORMATS if (folder / "resources.json").exists()]
 
 
+@pytest.mark.long("operator", cases="(?!18|20|21)")  # the newest samples stay in make test
 @pytest.mark.parametrize("folder", SAMPLES, ids=lambda folder: folder.name)
 def test_clusters_and_their_status(folder, plane, plane_namespace, plane_start):
     ns = plane_namespace
@@ -47,6 +48,7 @@ def test_decisions_can_be_made_again(folder):
     assert then and not lost(then, now), done.stderr
 
 
+@pytest.mark.long("operator", cases="(?!18|20|21)")  # the newest samples stay in make test
 @pytest.mark.parametrize("folder", SAMPLES, ids=lambda folder: folder.name)
 def test_a_history_foresees(folder, plane, plane_namespace, tmp_path, monkeypatch):
     """Its days needed 4 nodes at noon, and have no data just after midnight. They are moved to the days before the next noon."""

@@ -5,8 +5,11 @@ what they would have besides is told once, and made when the right for it is giv
 import json
 import time
 
+import pytest
 from conftest import PATIENCE, wait_until
 from fault_plane import Oracle, account, cluster_cr, scene
+
+pytestmark = pytest.mark.long("operator")
 
 # Of upstream's deploy/operator.yaml, as a Role in the one namespace that is served here.
 UPSTREAMS = [

@@ -9,6 +9,8 @@ import pytest
 import requests
 from faults_fixture import Faulty
 
+pytestmark = pytest.mark.quick
+
 
 def test_what_is_written(tmp_path):
     log = tmp_path / "audit/fe.audit.log"

@@ -230,6 +230,7 @@ def test_the_life_of_a_grant_on_a_role(engine):
     assert [row[2] for row in engine.sql("SHOW GRANTS FOR bi")] == [grant]
 
 
+@pytest.mark.long("variants", cases="(?!size=30)")
 @pytest.mark.parametrize(("limits", "whole"), [
     ("size=1000 size.prtotal=unlimited", True), ("size=30 size.pr=30 size.prtotal=unlimited", True),
     ("size=2000 size.prtotal=disabled", True), ("size=1000", False), ("size=1000 size.prtotal=disabled", False)])
@@ -302,6 +303,7 @@ def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, di
         assert not any("account locked: user='ann'" in p.log.read_text()[logged[name]:] for name, p in engine.processes.items())
 
 
+@pytest.mark.long("variants", cases="(?!dn)")
 @pytest.mark.parametrize("provider", [
     {}, {"ldap_user_search_attr": "uid"},
     {"ldap_group_filter": "", "ldap_group_dn": ";".join(f"cn=n{i},{BASE}" for i in range(0, 200, 10))}], ids=["dn", "name", "listed"])
@@ -326,6 +328,7 @@ def test_nested_groups_equal_a_model(engine, directory, provider):
         assert groups_of(engine, logins[name]) == reached & provided
 
 
+@pytest.mark.long("variants")
 def test_too_many_nested_groups_deny_only_that_person(engine, directory):
     directory.change("\n".join(group(f"many{i}", dn("ann")) for i in range(5001)))
     connect(engine, directory, roost_nested_groups="true")
@@ -344,6 +347,7 @@ def test_invalid_properties(engine, directory):
         assert message in refused(engine, f"CREATE GROUP PROVIDER teams PROPERTIES {properties(directory.provider() | values)}", {}, 1064)
 
 
+@pytest.mark.long("variants", cases="frozen")
 @pytest.mark.parametrize(("how", "secret"), [(Directory.stop, SECRET), (Directory.freeze, SECRET), (Directory.freeze, "")],
                          ids=["dead", "frozen-at-bind", "frozen-at-search"])
 def test_a_replica_replaces_the_first_server(engine, directory, tmp_path_factory, request, how, secret):

@@ -147,6 +147,7 @@ def test_the_server_is_verified_unless_the_operator_opts_out(engine, directory, 
     assert [int(n) > 0 for n in re.findall(rf'BIND dn="{dn("kim")}" mech=.* ssf=(\d+)', directory.log())] == [True, False]
 
 
+@pytest.mark.long("variants", cases="(?!lea)")
 @pytest.mark.parametrize(("name", "values"), [
     ("lea", {"comment": "by DN"}), ("leo", {"ldap_user_search_attr": "uid"}), ("lia", {"ldap_user_search_attr": "UID=([^,]+)"}),
     ("lou", {"ldap_group_member_attr": "memberUid"}),
@@ -161,6 +162,7 @@ def test_an_open_session_follows_its_groups(engine, directory, name, values):
             cursor.execute("SELECT count(*) FROM d.t")
 
 
+@pytest.mark.long("variants", cases="(?!removed)")
 @pytest.mark.parametrize("how", ["removed", "disabled", "moved", "locked", "unchained"])
 def test_a_leaver_loses_sessions_tokens_and_tasks(engine, directory, how):
     who = directory.hire(how, "finance")
@@ -264,6 +266,7 @@ def test_a_local_account_is_locked_and_unlocked(engine):
     refused(engine, "ALTER USER nobody ACCOUNT LOCK", {}, 1133)
 
 
+@pytest.mark.long("variants", cases="down")
 @pytest.mark.parametrize("how", ["down", "frozen"])
 def test_an_outage(engine, directory, how):
     who = directory.hire(how, "finance")
@@ -331,6 +334,7 @@ def test_secrets_and_invalid_properties(engine, directory):
     assert "'teams': it does not exist" in refused(engine, "SELECT 1", directory.hire("quin", "finance"), 1105)
 
 
+@pytest.mark.long("variants")
 def test_settings_from_files_on_followers_and_after_a_failover(directory, tmp_path):
     mount = tmp_path / "integrations/corp"
     mount.mkdir(parents=True)

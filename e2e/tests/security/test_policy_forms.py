@@ -94,6 +94,7 @@ def judge(s, bodies, model=None):
             assert s.sql("SELECT id FROM guarded ORDER BY id", user=user, ssl_disabled=True) == expected, (user, body)
 
 
+@pytest.mark.long("variants", cases="(?!INT)")
 @pytest.mark.parametrize("kind", NOT_IN_SQLITE)
 def test_forms(engine, kind):
     s = Store(engine)
@@ -101,6 +102,7 @@ def test_forms(engine, kind):
     judge(s, NOT_IN_SQLITE[kind])
 
 
+@pytest.mark.long("variants", cases="(?!DATE-STRING)")
 @pytest.mark.parametrize(("argument", "column"), list(itertools.product(VALUES, repeat=2)) if os.environ.get("ROOST_SOAK") else MIXED)
 def test_conversions(engine, argument, column):
     s = Store(engine)

@@ -83,6 +83,7 @@ def check(pay, history, log):
             assert rows == PERMITTED if exact else len(rows) <= 1 and not any(s in str(rows) for s in ("700", "FR", "US")), (name, log)
 
 
+@pytest.mark.long("variants", cases=r"(?![01]\])")
 @pytest.mark.parametrize("seed", range(200 if os.environ.get("ROOST_SOAK") else 4))
 def test_histories(pay, seed):
     log = []

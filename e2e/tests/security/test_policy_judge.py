@@ -109,6 +109,7 @@ def compare(real, copy, statements, runs=1):
             assert real.outcome(statement) == expected, statement
 
 
+@pytest.mark.long("variants", cases=r"(?![034]\])")
 @pytest.mark.parametrize("seed", range(200 if os.environ.get("ROOST_SOAK") else len(generator.FILTERS)))
 def test_statements(engine, seed):
     world, layout = generator.world(seed), LAYOUTS[seed % len(LAYOUTS)]

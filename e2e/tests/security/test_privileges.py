@@ -145,6 +145,7 @@ def paths(engine, statement, user):
         yield "Stream Load", lambda: engine.stream_load("d", "t", "7\t7\n", **user)["Status"] == "Success"
 
 
+@pytest.mark.long("variants")
 def test_the_table_of_grants_and_paths(engine, user):
     """With all grants but one, and with that one alone: every statement on every path."""
     grants, cells, wrong = sorted({grant for _, needs, _ in CASES for grant in needs}), 0, []

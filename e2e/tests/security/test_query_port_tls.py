@@ -25,6 +25,7 @@ def pem(folder):
     return f"ssl_keystore_location = {folder}/both.pem"
 
 
+@pytest.mark.long("variants", cases="(?!pem)")
 @pytest.mark.parametrize("kind", [pkcs12, pem, lambda folder: f"ssl_keystore_location = {folder}"], ids=["pkcs12", "pem", "secret"])
 def test_clients_connect(tmp_path, kind):
     folder = certificate(tmp_path / "tls")
@@ -66,6 +67,7 @@ def test_a_renewed_certificate_counts_at_once(tmp_path):
         assert e.sql("SELECT 1", ssl={"ca": str(tmp_path / "good.crt"), "check_hostname": True}) == ((1,),)
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("text,words", [
     ("ssl_keystore_location = /none/such", "/none/such"),
     ("ssl_keystore_location = {folder}/store.p12\nssl_keystore_password = plum", "cannot be opened with ssl_keystore_password"),

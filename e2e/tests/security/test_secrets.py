@@ -194,6 +194,7 @@ def test_an_fe_without_a_key_file_derives_the_key_from_the_token(store):
         store.sql(statement)
 
 
+@pytest.mark.long("variants")
 def test_masking_neither_hides_a_valid_statement_nor_can_be_bypassed(store):
     query = "SELECT CASE WHEN 'a' = 'password_reset'THEN 1 END AS c FROM t"
     store.sql(query)
@@ -207,6 +208,7 @@ def test_masking_neither_hides_a_valid_statement_nor_can_be_bypassed(store):
         store.sql(f"SELECT * FROM `files`('{json.dumps(options)}')")
 
 
+@pytest.mark.long("variants")
 def test_views_follow_the_masked_names_of_columns(store):
     """Earlier releases named a column after its expression."""
     name, ordinary = f"(SELECT count(*) FROM FILES('aws.s3.secret_key' = '{MARK}'))", "Customer's files (key accounts)"
@@ -271,6 +273,7 @@ def test_no_entry_point_accepts_a_sealed_value(store):
     assert [entry.__name__ for entry in (prepare, hint, load, variable, name) if works(entry, sealed)] == []
 
 
+@pytest.mark.long("variants")
 def test_comments_and_hints_store_no_secret(store):
     files = f"FILES('path' = '{store.url}in/*', {store.keys})"
     hinted = f"SELECT /*+ SET_USER_VARIABLE(@n = (SELECT max(k) FROM {files})) */"
@@ -286,6 +289,7 @@ def test_comments_and_hints_store_no_secret(store):
     assert not files_with(store, S3_PASSWORD)
 
 
+@pytest.mark.long("variants")
 def test_a_location_cannot_reveal_a_sealed_value(store):
     """A storage volume's bucket would be decrypted with its keys, and then named in errors."""
     for i in range(40):
@@ -304,6 +308,7 @@ def test_a_location_cannot_reveal_a_sealed_value(store):
         use()
 
 
+@pytest.mark.long("variants")
 def test_a_new_address_needs_the_secrets_again(store):
     store.sql("CREATE TABLE moved (k INT)")
     store.sql("CREATE EXTERNAL CATALOG moved PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'rest', "

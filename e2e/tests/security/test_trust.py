@@ -268,6 +268,7 @@ HUGE = {
 }
 
 
+@pytest.mark.long("limits")
 @pytest.mark.parametrize("name", HUGE)
 def test_huge_statements_are_bounded(engine, name):
     """Answered or refused within a bound; FE with its parser, BE and CN are the processes that they were, and the next

@@ -10,6 +10,7 @@ import pytest
 from engine_fixture import Engine
 from query_compare import compare
 
+pytestmark = pytest.mark.long("limits")
 ROWS, WIDTH = 450_000, 1000
 BIG = f"select range k, concat(lpad(cast((range * 7919) % {ROWS} as char), 7, '0'), repeat('x', {WIDTH})) pad from range({ROWS})"
 SKEW = "select range k, case when range % 10 = 0 then range % 1000 else 7 end key, range % 13 v from range(200000)"

@@ -5,6 +5,8 @@ import pytest
 
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("limits")
+
 # Of few's rows 1,200 share one key, which no statistics tell: joined with itself it has 1.4 million rows, not some 20,000.
 TABLES = {"many": "SELECT range k, range * 7 % 1500000 v FROM range(200000)",
           "few": "SELECT CASE WHEN range < 1200 THEN 0 ELSE range END k, range v FROM range(20000)"}

@@ -9,6 +9,7 @@ import pytest
 import sqllogic
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
 CASES = pathlib.Path(__file__).with_name("cases")
 # Not the files with corr(), which summaries do not answer, and whose last digit differs in the scan.
 AGGREGATES = re.compile(r"\A(?!.*\bcorr\().*(\b(sum|avg|min|max)\(|GROUP BY)", re.I | re.S)
@@ -32,6 +33,7 @@ def cursor(engine):
         yield c
 
 
+@pytest.mark.long("variants", cases=".*shared-data")
 @pytest.mark.parametrize("storage", sqllogic.STORAGES)
 @pytest.mark.parametrize("name", sorted(str(path.relative_to(CASES)) for path in CASES.rglob("*.test")))
 def test_case(cursor, name, storage):

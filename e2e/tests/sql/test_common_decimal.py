@@ -159,6 +159,7 @@ def test_a_materialized_view_has_room_for_large_totals(e):
         assert e.sql("SELECT s, v FROM d.grown") == ((n * 9 * 10**15,) * 2,)
 
 
+@pytest.mark.long("limits")
 def test_the_last_row_of_a_large_result_overflows(e):
     e.sql("CREATE TABLE d.late DISTRIBUTED BY HASH(k) BUCKETS 1 AS SELECT k, CAST(if(k = 400000, 6e14, 0) AS DECIMAL(18, 2)) a, "
           "CAST(1 AS DECIMAL(18, 8)) r FROM TABLE(generate_series(1, 400000)) g(k)")

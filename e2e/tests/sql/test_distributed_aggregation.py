@@ -7,6 +7,7 @@ import pytest
 
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("variants")
 ROWS = ("SELECT range k, range * 7 % 299993 u, nullif(range % 70001, 5) c, range % 7 g, range % 1000 v, "
         "nullif(repeat('é', range % 9), 'éé') s FROM range(300000)")
 QUERIES = {

@@ -6,6 +6,7 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("variants")
 SCALARS = {
     "BOOLEAN": ["true", "false"], "TINYINT": ["-128", "127"], "SMALLINT": ["-32768"], "INT": ["2147483647"],
     "BIGINT": ["-9223372036854775807"], "LARGEINT": ["170141183460469231731687303715884105727"], "FLOAT": ["0.1", "3.4e38"],

@@ -6,6 +6,7 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
 LINES = (pathlib.Path(__file__).parents[1] / "testdata/functions.txt").read_text().splitlines()[1:]
 
 

@@ -5,6 +5,8 @@ import pytest
 
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("limits")
+
 
 @pytest.fixture(scope="module")
 def engine():

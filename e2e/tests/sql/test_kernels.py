@@ -66,6 +66,7 @@ def cursor():
         yield c
 
 
+@pytest.mark.long("variants", cases="(?!0-0)")
 @pytest.mark.parametrize(("hours", "seed"), [(0, 0), (8, 1), (-5, 0)])
 def test_results(cursor, hours, seed):
     cursor.execute(f"SET time_zone = '{hours:+03}:00', roost_plan_seed = {seed}")

@@ -6,6 +6,7 @@ import pytest
 from engine_fixture import Engine
 from query_compare import SEED
 
+pytestmark = pytest.mark.quick
 WORDS = [";", "CASE", ", ", "random", "uuid", "'", '"', " AND ", " ORDER BY ", " LIMIT ", "SELECT", ")", "(", " IN (", " = ", "--",
          "/*", "$1", "i0 AS t1(c1)", " THEN ", "WITH "]
 QUERIES = [

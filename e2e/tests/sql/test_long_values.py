@@ -7,6 +7,7 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("limits")
 SHORT = 8  # rows; such a list is not packed
 CELLS = {
     "BIGINT": ["{i}", "-{i}000000000", "'{i}'", "{i}.5", "NULL", "TRUE", "{i} * {j}", "127 + {j}", "length('{s}')", "{i} % {j}"],

@@ -3,6 +3,7 @@ import duckdb
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("variants")
 ROWS = 300000
 TABLES = {"facts": f"SELECT range AS k, range % 63 + 1 AS unit, range % 7 AS g, [range % 3, 5] AS tags FROM range({ROWS})",
           "units": "SELECT range AS id, range >> 1 AS parent FROM range(1, 64)"}

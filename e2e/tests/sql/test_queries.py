@@ -156,6 +156,7 @@ def test_golden_cases(engine, oracle, name):
     compare(sql, engine.sql(sql, database="q"), oracle.execute(sql).fetchall())
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("name", CASES)
 def test_golden_cases_by_any_strategy(engine, oracle, name):
     sql, want = CASES[name], oracle.execute(CASES[name]).fetchall()

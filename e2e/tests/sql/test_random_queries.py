@@ -143,6 +143,7 @@ class Client(threading.local):
         return None
 
 
+@pytest.mark.long("variants", cases="[124]")
 def test_correlated_membership(engine, oracle):
     with engine.connect(database="q") as connection, connection.cursor() as cursor:
         cursor.execute("set roost_scan_aggregation_rows = 1")
@@ -153,6 +154,7 @@ def test_correlated_membership(engine, oracle):
             assert collections.Counter(cursor.fetchall()) == collections.Counter(oracle.execute(reference).fetchall()), sql
 
 
+@pytest.mark.long("variants", cases="[124]")
 def test_generated_queries(engine, oracle):
     """In the soak a batch that is done is not run again with the same tree."""
     head = subprocess.run(["git", "rev-parse", "HEAD"], cwd=REPO, capture_output=True, text=True).stdout.strip()

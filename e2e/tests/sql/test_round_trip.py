@@ -85,6 +85,7 @@ def engine(tmp_path_factory):
         yield e
 
 
+@pytest.mark.long("variants", cases="(?!DUPLICATE-local|PRIMARY-shared)")
 @pytest.mark.parametrize("storage", ["", "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"], ids=["local", "shared-data"])
 @pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY", "UNIQUE", "AGGREGATE"])
 def test_round_trip(engine, keys, storage):

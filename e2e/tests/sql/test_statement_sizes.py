@@ -10,6 +10,7 @@ from engine_fixture import Engine
 from faults_fixture import rng, rounds
 from size_generator import REPORTS, WRAPPERS, each, ladder, nested, statement
 
+pytestmark = pytest.mark.long("limits")
 SHAPES = WRAPPERS | REPORTS
 ROWS = 60
 AMOUNTS = sum(k % 7 for k in range(ROWS))

@@ -6,6 +6,8 @@ import pytest
 
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def sql():

@@ -14,6 +14,7 @@ import pytest
 from engine_fixture import Engine
 from faults_fixture import refused
 
+pytestmark = pytest.mark.quick
 D = decimal.Decimal
 TYPES = {
     "b": "BOOLEAN", "t": "TINYINT", "s": "SMALLINT", "i": "INT", "l": "BIGINT", "h": "LARGEINT", "r": "DOUBLE", "c": "DECIMAL(12,2)",

@@ -4,6 +4,8 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def engine():

@@ -93,6 +93,7 @@ class Model:
             (p, v) for p in (0, 1) for v in sorted(self.rows.get((k, p), []))]
 
 
+@pytest.mark.long("variants", cases="(?!PRIMARY-2)")
 @pytest.mark.parametrize(("kind", "buckets", "partitioned"), [
     ("PRIMARY", 5, False), ("PRIMARY", 2, True), ("AGGREGATE", 4, True), ("DUPLICATE", 6, False)])
 def test_small_and_large_writes_agree_with_the_model(engine, kind, buckets, partitioned):
@@ -145,6 +146,7 @@ def test_a_subquery_that_is_correlated_by_the_distribution_column_needs_no_shuff
     assert [stage[1] for stage in engine.ask(f"EXPLAIN {sql}")][1:] == ["final"]
 
 
+@pytest.mark.long("variants")
 def test_buckets_are_compacted_after_an_update(engine):
     model = Model(engine, "updated", "PRIMARY", 2, False)
     model.insert(LARGE, 0)
@@ -212,6 +214,7 @@ class Upgraded(Cluster, Switchable):
         super().__init__(**options)
 
 
+@pytest.mark.long("variants")
 def test_objects_of_the_previous_level_are_split_although_a_node_is_lost():
     with Upgraded(be=1, cn=5, fe_conf="roost_feature_level_hold = 14") as e:
         e.sql("CREATE DATABASE d")

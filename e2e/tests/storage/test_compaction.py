@@ -120,6 +120,7 @@ def test_tables_of_all_types_follow_a_model_while_they_are_compacted(engine):
         run.result()
 
 
+@pytest.mark.long("variants")
 def test_the_fe_stops_during_the_check_of_an_altered_column(monkeypatch):
     reached, released = threading.Event(), threading.Event()
 

@@ -4,6 +4,8 @@ import signal
 import pytest
 from faults_fixture import Faulty
 
+pytestmark = pytest.mark.long("limits")
+
 
 @pytest.mark.parametrize("when", ["next snapshot", "shutdown"])
 def test_it_is_replaced(when):

@@ -103,6 +103,7 @@ def both_engines():
         both.cursor.connection.close()
 
 
+@pytest.mark.long("variants", cases="(?!upserted)")
 @pytest.mark.parametrize("table", TABLES)
 def test_scans_agree_with_duckdb(both, table):
     keyed = "DUPLICATE" not in TABLES[table][0]
@@ -147,6 +148,7 @@ def test_scans_of_iceberg_agree_with_duckdb(both):
     both.compare_lake(table, "by delete vectors")
 
 
+@pytest.mark.long("variants")
 def test_scans_of_hive_agree_with_duckdb(both):
     both.chance.seed(f"{SEED}/hive")
     table = Hive(both.engine, both.duck, both.chance, "scanned", both.lake_rows(0), by=["few", "i1"])

@@ -5,8 +5,10 @@ import os
 import pathlib
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from faults_fixture import KINDS, Faulty, rounds
 
+pytestmark = pytest.mark.long("limits")
 LOADS = int(os.environ.get("ROOST_LOADS", rounds(80, 20000)))
 REPORTS = 20
 WRITERS = 4  # per table, with separate keys

@@ -6,8 +6,10 @@ import time
 
 import pymysql
 
+import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.long("limits")
 TABLES = 10000 if os.environ.get("ROOST_SOAK") else 200
 PARTITIONS = 100
 WRITERS = 4

@@ -7,6 +7,8 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def engine(tmp_path_factory):

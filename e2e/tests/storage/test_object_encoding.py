@@ -64,6 +64,7 @@ def check_statistics(file):
                 assert {"min": stored.min, "max": stored.max} == real
 
 
+@pytest.mark.long("variants", cases="(?!extremes|runs)")
 @pytest.mark.parametrize(("case", "key", "codec"), [*((case, "", "zstd") for case in CASES), ("runs", "ORDER BY (c3)", "lz4"),
                                                     ("only_nulls", "ORDER BY (k)", "lz4")])
 def test_all_readers_agree(engine, case, key, codec):

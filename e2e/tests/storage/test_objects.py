@@ -95,6 +95,7 @@ def test_a_lone_cn_aggregates_once_for_a_local_table(engine):
     assert engine.sql("SELECT count(*), sum(n) FROM d.totals") == ((ROWS, ROWS),)
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("partitions", ["", "PARTITION BY date_trunc('month', day)"], ids=["plain", "partitioned"])
 def test_a_write_to_a_key_table_caches_its_objects(engine, partitions):
     table, rows = f"d.written{len(partitions)}", ROWS
@@ -118,6 +119,7 @@ def test_a_write_to_a_key_table_caches_its_objects(engine, partitions):
         engine.fresh()
 
 
+@pytest.mark.long("variants", cases="(?!n-INT)")
 @pytest.mark.parametrize(("number", "kind"), [("n", "INT"), ("wide", "LARGEINT"), ("FILE_ROW_NUMBER", "BIGINT"), ("file_index", "BIGINT")])
 def test_a_new_cn_reads_a_primary_key_table(engine, number, kind):
     table, model = f"d.keyed_{number}", {}

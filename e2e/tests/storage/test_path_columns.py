@@ -120,6 +120,7 @@ def compare(run, chance, table, model):
         run("SET roost_plan_seed = 0")
 
 
+@pytest.mark.long("variants", cases="(?!keyed)")
 @pytest.mark.parametrize("table", TABLES)
 def test_paths_agree_with_whole_values(e, run, table):
     chance, model, (keys, properties) = rng(table), {}, TABLES[table]

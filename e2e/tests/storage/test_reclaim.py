@@ -64,6 +64,7 @@ def test_statements_free_their_files_and_the_catalog_copy_stays_whole(engine):
         assert engine.scalar(f"SELECT sum(k) FROM d.recoverable_{kind}") == engine.scalar(f"SELECT sum(k) FROM d.{kind}3") == 4950
 
 
+@pytest.mark.long("limits")
 def test_a_large_catalog_is_copied_in_increments(engine):
     def copies():
         return sorted(engine.folder.glob("s3/roost/catalog/*/*"))

@@ -93,6 +93,7 @@ def test_each_time_is_restored_across_a_failover(conf, tmp_path):
         refused(e, f"VERIFY AS OF '{next(iter(model))}' ON r", first.name)
 
 
+@pytest.mark.long("variants")
 def test_jobs_are_restored_paused_at_their_offsets(conf, tmp_path_factory, request):
     kafka = Kafka(tmp_path_factory.mktemp("kafka"))
     request.addfinalizer(kafka.kill)
@@ -129,6 +130,7 @@ def test_jobs_are_restored_paused_at_their_offsets(conf, tmp_path_factory, reque
         new.sql(f"VERIFY AS OF 'latest' ON r PROPERTIES ('source' = '{point[0][0]}')")
 
 
+@pytest.mark.long("variants")
 def test_expiry_repair_and_an_unwritable_repository(conf, tmp_path):
     def files():
         return set(tmp_path.glob("roost/saved/files/*/*"))
@@ -156,6 +158,7 @@ def test_expiry_repair_and_an_unwritable_repository(conf, tmp_path):
         assert sums(e, "copy") == {3} and e.rows("SHOW REPOSITORIES")[0]["ErrMsg"] is None
 
 
+@pytest.mark.long("variants")
 def test_only_a_successor_expires_the_backups_of_a_lost_cluster(conf):
     def back_up(e, name, seconds=1):
         e.sql(f"BACKUP CLUSTER SNAPSHOT {name} TO r PROPERTIES ('series' = 's', 'keep' = '1', 'retention_second' = '{seconds}')")
@@ -180,6 +183,7 @@ def test_only_a_successor_expires_the_backups_of_a_lost_cluster(conf):
         e.wait("the old points expire", lambda: source not in [row[0] for row in e.sql("SHOW RECOVERY POINTS ON r")])
 
 
+@pytest.mark.long("variants")
 def test_latest_is_neither_an_empty_nor_an_unrelated_snapshot(conf):
     with Faulty(s3=False, **conf) as old, Faulty(s3=False, **conf) as new:
         run(old, REPOSITORY, "CREATE DATABASE d", "CREATE TABLE d.t (k INT)", "INSERT INTO d.t VALUES (1)",
@@ -190,6 +194,7 @@ def test_latest_is_neither_an_empty_nor_an_unrelated_snapshot(conf):
         refused(new, "VERIFY AS OF 'latest' ON r", "name its source")
 
 
+@pytest.mark.long("variants")
 def test_empty_databases_do_not_block_a_restore(conf):
     with Faulty(s3=False, **conf) as old, Faulty(s3=False, **conf) as new:
         run(old, REPOSITORY, "CREATE DATABASE d", "CREATE TABLE d.t AS SELECT 7 k", "BACKUP CLUSTER SNAPSHOT a TO r")
@@ -199,6 +204,7 @@ def test_empty_databases_do_not_block_a_restore(conf):
         refused(new, "SELECT k FROM d.t", "denied", user="ann")
 
 
+@pytest.mark.long("variants")
 def test_a_drill_expires_no_backup_of_the_original(conf, tmp_path):
     back_up = "BACKUP CLUSTER SNAPSHOT {} TO r PROPERTIES ('series' = 's', 'keep' = '1')".format
     brief = "ALTER REPOSITORY r SET ('retention_second' = '1')"
@@ -223,6 +229,7 @@ def shipping(conf):
         yield e
 
 
+@pytest.mark.long("variants")
 def test_a_missing_point_leaves_earlier_times_restorable(shipping, tmp_path):
     e = shipping
     insert(e, 1)
@@ -252,6 +259,7 @@ def test_only_root_defines_the_repositories_of_the_operator(shipping):
             refused(shipping, statement, "continuous backup .* role root", user="ann")
 
 
+@pytest.mark.long("variants")
 def test_functions_are_restored(shipping, conf):
     run(shipping, "CREATE FUNCTION d.twice(x INT) RETURNS 2 * x", "CREATE GLOBAL FUNCTION successor(x INT) RETURNS x + 1")
     saved(shipping)
@@ -260,6 +268,7 @@ def test_functions_are_restored(shipping, conf):
         assert new.scalar("SELECT d.twice(successor(2))") == 6
 
 
+@pytest.mark.long("variants")
 def test_a_name_conflict_is_refused_before_the_download(shipping, conf):
     objects = {"DROP GLOBAL FUNCTION successor(INT)": "CREATE GLOBAL FUNCTION successor(x INT) RETURNS x + 1",
                "DROP TASK tick": "SUBMIT TASK tick SCHEDULE START ('2099-01-01 00:00:00') EVERY (INTERVAL 1 DAY) "
@@ -276,6 +285,7 @@ def test_a_name_conflict_is_refused_before_the_download(shipping, conf):
         new.sql(restore)
 
 
+@pytest.mark.long("variants")
 def test_restoring_an_empty_snapshot_does_not_prevent_the_next_restore(conf):
     with Faulty(s3=False, **conf) as old, Faulty(s3=False, **conf) as new:
         run(old, REPOSITORY, "BACKUP CLUSTER SNAPSHOT a TO r", *TABLES)
@@ -285,6 +295,7 @@ def test_restoring_an_empty_snapshot_does_not_prevent_the_next_restore(conf):
         assert sums(new) == {1}
 
 
+@pytest.mark.long("variants")
 def test_the_age_survives_a_restart_while_the_repository_is_unreadable(shipping, tmp_path):
     e = shipping
     saved(e)
@@ -298,6 +309,7 @@ def test_the_age_survives_a_restart_while_the_repository_is_unreadable(shipping,
     assert int(time.time() - failed) <= age(e)
 
 
+@pytest.mark.long("variants")
 def test_points_are_complete_beside_compaction_and_garbage_collection(shipping):
     e = shipping
     model = {}

@@ -6,6 +6,7 @@ import resource
 import pytest
 from faults_fixture import Faulty
 
+pytestmark = pytest.mark.long("limits")
 SPREAD = "DISTRIBUTED BY HASH(k) BUCKETS 1"
 
 

@@ -154,6 +154,7 @@ def test_stalled_and_cancelled_download_blocks_nobody(engine, lake):
     engine.check(TOTALS + " WHERE k < 100", lake)
 
 
+@pytest.mark.long("limits")
 @pytest.mark.parametrize("model", ["DUPLICATE", "PRIMARY"])
 def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     table = f"d.t_{model}"
@@ -168,6 +169,7 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     assert sum(engine.sizes) > CACHE
 
 
+@pytest.mark.long("limits")
 def test_uncached_table_is_downloaded_by_every_query(engine, lake):
     engine.sql(f"CREATE TABLE d.cold {SHARED[:-1]}, 'datacache.enable' = 'false') AS SELECT k, n % 5000 n, v FROM {lake} WHERE k < 20000")
     engine.sql("ANALYZE TABLE d.cold")
@@ -231,6 +233,7 @@ def test_damaged_cache_is_fetched_again(engine, small):
         assert engine.sizes
 
 
+@pytest.mark.long("limits")
 def test_damaged_object_fails_with_its_name(engine, small):
     path, = engine.uploads()
     bucket, key = path[1:].split("/", 1)
@@ -246,6 +249,7 @@ def test_damaged_object_fails_with_its_name(engine, small):
     engine.check(TOTALS + " WHERE k < 10000", small)
 
 
+@pytest.mark.long("limits")
 def test_objects_are_uploaded_while_the_statement_runs(engine):
     """The last row fails, and the uploads are deleted."""
     engine.sql(f"CREATE TABLE d.backfill (x DOUBLE NOT NULL) {SHARED}")
@@ -261,6 +265,7 @@ def test_objects_are_uploaded_while_the_statement_runs(engine):
     assert list(engine.sql("SELECT count(*), sum(x) FROM d.backfill")) == want
 
 
+@pytest.mark.long("limits")
 @pytest.mark.parametrize("engine", [1 << 30], indirect=True)
 def test_scan_reads_ahead(engine, lake):
     """Otherwise each of the two threads would wait for a round trip for each column chunk."""
@@ -279,6 +284,7 @@ def test_scan_reads_ahead(engine, lake):
     assert sum(engine.sizes) < len(engine.data) / 5
 
 
+@pytest.mark.long("limits")
 @pytest.mark.parametrize("engine", [1 << 30], indirect=True)
 def test_concurrent_scans_share_downloads(engine, lake):
     """Short tasks end while they serve the reads of long ones."""

@@ -37,7 +37,7 @@ def rng(name):
 
 
 def minio():
-    assert "ROOST_WITHOUT_GO" not in os.environ, "a test of make test-quick cannot use MinIO; see e2e/tools/quick.py"
+    assert "ROOST_WITHOUT_GO" not in os.environ, "a test of make test-quick cannot use MinIO; remove its mark `quick`"
     done = subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout.split()[-1]

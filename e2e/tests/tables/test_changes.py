@@ -31,6 +31,7 @@ def affected(engine, statement):
         return cursor.execute(statement)
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_rows_go_and_stay(engine, table):
     want = [r for r in engine.sql("SELECT * FROM d.t ORDER BY k") if r[1] != 3]
     assert affected(engine, "DELETE FROM d.t WHERE g = 3") == 1002 - 1 - len(want)
@@ -44,6 +45,7 @@ def test_rows_go_and_stay(engine, table):
     assert engine.sql("SELECT v FROM d.t") == (("again",),)
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_values_change(engine, table):
     before = engine.sql("SELECT k, g, v FROM d.t ORDER BY k")
     assert affected(engine, "UPDATE d.t SET g = g * 2 + 0.0, v = concat(t.v, '(', g, ')') WHERE k < 100 AND g > 1") > 50
@@ -57,6 +59,7 @@ def test_values_change(engine, table):
     assert affected(engine, f"{first} DELETE FROM d.t WHERE k IN (SELECT n FROM few)") == 3
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_all_at_once(engine, table):
     engine.sql("INSERT OVERWRITE d.t SELECT k, g, upper(v) FROM d.t WHERE k < 10")
     assert engine.sql("SELECT min(v), count(*) FROM d.t") == (("V0", 10),)
@@ -77,6 +80,7 @@ def test_every_type_stays_as_it_is(engine):
     assert engine.sql("SELECT * FROM d.types") == before[:1]
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_refusals(engine, table):
     engine.sql("CREATE VIEW d.w AS SELECT k FROM d.t")
     for statement, code in (("DELETE FROM d.nope WHERE k = 1", 1146), ("DELETE FROM d.t WHERE nope = 1", 1054),
@@ -91,6 +95,7 @@ def test_refusals(engine, table):
     engine.sql("DROP VIEW d.w")
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_side_by_side(engine, table):
     """Loads add, deletes take, updates count, all at once: nothing is lost, nothing comes twice."""
     engine.sql("DELETE FROM d.t")
@@ -117,6 +122,7 @@ def test_side_by_side(engine, table):
     assert engine.sql("SELECT g, count(*) FROM d.t WHERE k > 0 GROUP BY g ORDER BY g") == ((1, rounds), (2, rounds))
 
 
+@pytest.mark.long("variants", cases="bucket")
 def test_a_restart_keeps_it(engine, table):
     engine.sql("DELETE FROM d.t WHERE k % 2 = 0")
     before = engine.sql("SELECT * FROM d.t ORDER BY k")

@@ -34,6 +34,7 @@ def rows_written(engine):
     return int(max(loads, key=lambda row: int(row["ID"]))["SINK_ROWS"])
 
 
+@pytest.mark.long("variants", cases="(?!buckets)")
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_change_writes_only_its_rows(engine, kind):
     t = create(engine, f"small_{kind}", kind)
@@ -95,6 +96,7 @@ def test_a_deleted_row_need_not_fit_a_new_type(engine, kind):
     assert engine.sql(f"SELECT count(*), sum(s) FROM {t} WHERE s > 1") == ((6, 32),)
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("place", [KINDS["local"], SHARED.replace(")", ", 'datacache.enable' = 'false')")], ids=["local", "uncached"])
 @pytest.mark.parametrize("change", ["DROP COLUMN {}", "RENAME COLUMN {} TO x"])
 @pytest.mark.parametrize("name", ["__roost_row", "file_index", "File_Row_Number"])
@@ -203,6 +205,7 @@ def test_background_jobs(engine):
         assert engine.sql(f"SELECT count(*), sum(v) FROM d.keyed_{kind}") == ((269981, 270094),)
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("kind", ["local", "buckets"])
 @pytest.mark.parametrize("key", ["PRIMARY", "UNIQUE"])
 def test_a_delete_by_key_does_not_read_nullable_values(engine, key, kind):

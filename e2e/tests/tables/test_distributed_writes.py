@@ -73,6 +73,7 @@ def test_a_medium_write_is_not_gathered(engine):
     check(engine, "medium", "FROM source WHERE p = 1")
 
 
+@pytest.mark.long("variants")
 def test_statistics_and_merge_read_a_bucket_where_it_was_written(engine):
     engine.sql(f"CREATE TABLE d.owned {COLUMNS} PRIMARY KEY (k) DISTRIBUTED BY HASH(k) {SHARED}")
     engine.proxy.reset()
@@ -87,6 +88,7 @@ def test_statistics_and_merge_read_a_bucket_where_it_was_written(engine):
     engine.sql("DROP TABLE d.owned FORCE")
 
 
+@pytest.mark.long("variants", cases="local")
 @pytest.mark.parametrize("storage", [LOCAL, f"DISTRIBUTED BY HASH(k) {SHARED}"], ids=["local", "shared"])
 def test_only_copied_keys_are_known_to_be_unique(engine, storage):
     for table, key in (("pairs", "STRING"), ("same", "STRING"), ("numbers", "INT")):
@@ -113,6 +115,7 @@ def test_rows_reach_their_tablets_and_automatic_partitions(engine):
     assert [engine.scalar(f"SELECT v FROM d.parts WHERE k = {k}") for k in range(12)] == [7 * k for k in range(12)]
 
 
+@pytest.mark.long("variants", cases="local")
 @pytest.mark.parametrize("storage", [LOCAL, f"DISTRIBUTED BY HASH(k) {SHARED}"], ids=["local", "shared"])
 def test_the_last_row_of_a_key_wins(engine, storage):
     engine.sql("DROP TABLE IF EXISTS d.keyed")
@@ -127,6 +130,7 @@ def test_an_aggregate_table_combines_the_rows_of_all_nodes(engine):
     check(engine, "sums", "SELECT k % 999 AS k, p, sum(v) AS v FROM source GROUP BY 1, 2")
 
 
+@pytest.mark.long("variants")
 def test_auto_increment_and_update(engine):
     engine.sql(f"CREATE TABLE d.numbered (k BIGINT NOT NULL AUTO_INCREMENT, p INT, v BIGINT) PRIMARY KEY (k) {LOCAL}")
     stages = write(engine, "INSERT INTO numbered (p, v) SELECT p, v FROM source")[1]
@@ -144,6 +148,7 @@ def test_a_refresh_has_several_writers(engine):
     engine.sql("DROP MATERIALIZED VIEW d.doubled")
 
 
+@pytest.mark.long("variants", cases="local")
 @pytest.mark.parametrize("storage", [LOCAL, f"DISTRIBUTED BY HASH(k) {SHARED}"], ids=["local", "shared"])
 def test_every_kind_of_write_agrees_with_a_single_writer(engine, storage):
     """A plan seed distributes even small writes."""
@@ -166,6 +171,7 @@ def test_every_kind_of_write_agrees_with_a_single_writer(engine, storage):
     assert "event=whole" not in engine.processes["fe"].tail(1000)
 
 
+@pytest.mark.long("variants")
 def test_wide_rows_get_smaller_row_groups(engine):
     """The usual 131,072 rows would take 500 MB."""
     wide = "SELECT concat(range + 100000, repeat('x', 4000)) AS s FROM range(130000)"

@@ -12,6 +12,7 @@ def engine():
         yield e
 
 
+@pytest.mark.long("variants", cases="(local-PRIMARY|bucket-DUPLICATE)")
 @pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY"])
 @pytest.mark.parametrize("kind", KINDS)
 def test_however_rows_come(engine, kind, keys):

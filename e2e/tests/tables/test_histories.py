@@ -42,6 +42,7 @@ def results(cluster: PausingCluster, histories: Iterator[History]) -> Iterator[R
             yield from (run(cluster, history) for history in faulty)
 
 
+@pytest.mark.long("variants", cases="one_fe")
 @pytest.mark.parametrize(("replicated", "seconds", "operations"), [(False, 25, 92_000), (True, 15, 8_000)], ids=["one_fe", "three_fes"])
 def test_histories(replicated, seconds, operations):
     if next(seeds(replicated), None) is None:

@@ -37,6 +37,7 @@ def affected(engine, statement):
         return cursor.execute(statement)
 
 
+@pytest.mark.long("variants", cases="local")
 def test_upserts_and_changes(engine, table):
     engine.sql("INSERT INTO d.t VALUES (1, 1, 'a'), (2, 2, 'b'), (3, 3, 'c'), (1, 9, 'last')")
     engine.sql("INSERT INTO d.t VALUES (2, 20, 'B')")
@@ -59,6 +60,7 @@ def test_upserts_and_changes(engine, table):
         assert error.value.args[0] == code, (statement, error.value)
 
 
+@pytest.mark.long("variants", cases="local")
 def test_loads_take_keys_away(engine, table):
     def load(body, **headers):
         answer = engine.stream_load("d", "t", body, column_separator=",", **headers)
@@ -73,6 +75,7 @@ def test_loads_take_keys_away(engine, table):
     assert rows(engine) == ((1, 7, "z"), (5, 5, "e"), (6, 6, None))
 
 
+@pytest.mark.long("variants", cases="local")
 def test_unique_and_aggregate(engine, kind):
     engine.sql(f"CREATE TABLE d.u (k INT, v VARCHAR(9)) UNIQUE KEY(k) {kind}")
     engine.sql("INSERT INTO d.u VALUES (1, 'a'), (NULL, 'b')")
@@ -102,6 +105,7 @@ def test_refusals(engine):
         assert error.value.args[0] == 1064, (definition, error.value)
 
 
+@pytest.mark.long("variants", cases="local")
 def test_side_by_side(engine, table):
     """Loads, updates and deletes at once: every key once, counters exact, and rowsets stay few."""
     errors, n = [], rounds(12, 200)
@@ -154,6 +158,7 @@ def test_a_large_table_in_the_bucket_comes_to_rest(engine):
     engine.sql("DROP TABLE d.large")
 
 
+@pytest.mark.long("variants", cases="local")
 def test_killed_while_it_is_written(engine, table):
     """After kill -9 of the FE or a backend each acknowledged row is there once, with its last value or a newer one."""
     random = rng("keys killed")

@@ -3,6 +3,7 @@
 import pytest
 from faults_fixture import Faulty, refused
 
+pytestmark = pytest.mark.long("limits")
 N = 50_000
 ONE_BUCKET = "DISTRIBUTED BY HASH(k) BUCKETS 1"
 RANGES = f"PARTITION BY RANGE(k) (START ('0') END ('{N}') EVERY (1))"

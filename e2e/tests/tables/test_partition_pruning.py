@@ -37,6 +37,7 @@ def backend():
         yield lambda statement: engine.sql(statement, database="d")
 
 
+@pytest.mark.long("variants", cases="(?!ranges)")
 @pytest.mark.parametrize("table", TABLES)
 def test_pruned_queries_follow_every_change(sql, table):
     chance, oracle = random.Random(table), duckdb.connect()

@@ -46,6 +46,7 @@ def commits(engine, first, *meanwhile):
     return True
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.usefixtures("keyed")
 def test_a_row_with_several_matches_is_written_once(engine):
     engine.sql("CREATE TABLE IF NOT EXISTS d.pairs PRIMARY KEY (a, b) AS SELECT CAST(r.range % 10 AS INT) AS a, "
@@ -56,6 +57,7 @@ def test_a_row_with_several_matches_is_written_once(engine):
         assert engine.sql("SELECT count(*), sum(v) FROM d.t") == ((1000, 10 * n),)
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.usefixtures("keyed")
 def test_a_change_that_cannot_repeat_a_key_is_not_deduplicated(engine):
     def groups(statement):
@@ -74,6 +76,7 @@ def test_a_change_that_cannot_repeat_a_key_is_not_deduplicated(engine):
     assert engine.sql("SELECT count(*), sum(v) FROM d.t") == ((990, 55),)
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.usefixtures("keyed")
 def test_transactions_conflict_by_key(engine):
     add = "UPDATE d.t SET v = v + 1 WHERE "
@@ -85,6 +88,7 @@ def test_transactions_conflict_by_key(engine):
     assert written(engine, add + "k = 7") == written(engine, "DELETE FROM d.t WHERE k = 8") == (1, 1)
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.usefixtures("keyed")
 def test_no_increment_is_lost(engine):
     conditions = ["k = 0", "k = 0", "k = 1", "k = 2", "k < 3", "TRUE"] * 4
@@ -93,6 +97,7 @@ def test_no_increment_is_lost(engine):
     assert engine.sql("SELECT v FROM d.t WHERE k < 4 ORDER BY k") == ((16,), (12,), (12,), (4,))
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.usefixtures("keyed")
 def test_loads_conflict_by_key_and_compaction_does_not(engine):
     loads = [f"INSERT INTO d.t VALUES (1, 'a', {i})" for i in range(12)]
@@ -126,6 +131,7 @@ def test_files_without_a_match_stay(engine, kind):
     assert sorted(v for v, in engine.sql(f"SELECT v FROM {name}")) == sorted(left)
 
 
+@pytest.mark.long("variants", cases="(UNIQUE|PRIMARY-local|PARTITION)")
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("partitions", ["", "PARTITION BY (p)"])
 def test_transactions_in_one_file_conflict_by_row(engine, kind, partitions):

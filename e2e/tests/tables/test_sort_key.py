@@ -27,6 +27,7 @@ def compactions(engine, table):
     return sum(f"table={table} " in line and "pieces=" in line for line in engine.processes["fe"].tail(100000).splitlines())
 
 
+@pytest.mark.long("variants", cases="(?!duplicate-local|primary_ordered-shared)")
 @pytest.mark.parametrize("storage", STORAGE)
 @pytest.mark.parametrize("form", FORMS)
 def test_every_writer_sorts(engine, form, storage):

@@ -8,6 +8,7 @@ import pytest
 
 from faults_fixture import KINDS, Faulty
 
+pytestmark = pytest.mark.quick
 SHARED = "'storage_volume' = 'builtin_storage_volume'"
 
 

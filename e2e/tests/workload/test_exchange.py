@@ -126,6 +126,7 @@ def test_a_shuffle_takes_one_object_a_task_and_two_reads_of_each(engine):
     engine.wait("no object is left", lambda: not engine.objects())
 
 
+@pytest.mark.long("faults")
 def test_outputs_are_combined_when_that_is_cheaper(engine):
     assert "combine" not in [row[1] for row in engine.explain(SHUFFLE)]
     stage = engine.run(SHUFFLE, FREE_WRITES)["stages"][1]
@@ -148,6 +149,7 @@ def test_a_lost_worker_costs_its_unfinished_task(engine, gate):
     engine.back("cn1")
 
 
+@pytest.mark.long("faults")
 def test_consumers_read_while_the_last_producer_works(engine, gate):
     engine.run(SHUFFLE, "exchange_pipelining = false")
     once = len(engine.proxy.exchanged("GET"))
@@ -159,6 +161,7 @@ def test_consumers_read_while_the_last_producer_works(engine, gate):
     assert len(engine.proxy.exchanged("GET")) < once + once // 2, "what was read ahead is read again"
 
 
+@pytest.mark.long("faults")
 @pytest.mark.parametrize("method", ["GET", "PUT"])
 def test_a_slow_request_is_sent_again(engine, gate, method):
     engine.when(method, first=1, hold=gate.wait, answer=(500, "InternalError"))
@@ -167,6 +170,7 @@ def test_a_slow_request_is_sent_again(engine, gate, method):
     assert engine.metric("roost_bucket_hedged_total") > before
 
 
+@pytest.mark.long("faults", cases="(?!PUT-answer0)")
 @pytest.mark.parametrize(("method", "answer", "again"), [
     ("PUT", (503, "SlowDown"), False), ("GET", (503, "SlowDown"), False), ("PUT", (409, "ConditionalRequestConflict"), False),
     ("PUT", (200, ""), True),  # a lie: nothing is stored
@@ -178,6 +182,7 @@ def test_a_passing_fault_changes_no_row(engine, method, answer, again):
     assert (retries(engine.run(SHUFFLE, "exchange_pipelining = false"))[0] > 0) == again
 
 
+@pytest.mark.long("faults")
 @pytest.mark.parametrize(("method", "answer", "words"), [
     ("PUT", (403, "AccessDenied"), "AccessDenied"), ("GET", (403, "AccessDenied"), "AccessDenied"), ("PUT", (200, ""), "NoSuchKey")])
 def test_a_lasting_fault_is_named_and_auto_goes_direct(engine, method, answer, words):
@@ -193,6 +198,7 @@ def test_damaged_bytes_are_no_rows(engine):
         engine.run(SHUFFLE)
 
 
+@pytest.mark.long("faults")
 def test_the_second_key_stands_in(engine):
     engine.when("PUT", path="-0$", answer=(200, ""))
     profile = engine.run(SHUFFLE, "exchange_double_write = true")
@@ -243,6 +249,7 @@ def test_a_bad_value_is_refused(engine, variable):
         engine.sql("SET " + variable)
 
 
+@pytest.mark.long("faults")
 def test_exchange_objects_are_deleted_in_batches(engine):
     before = set(engine.objects())
     engine.run(SHUFFLE)

@@ -11,6 +11,7 @@ import pymysql
 import pytest
 from faults_fixture import PATIENCE, Faulty, call
 
+pytestmark = pytest.mark.long("limits")
 OTHER = "SELECT sum(range) FROM range(1000)"
 SENT = "roost_exchange_sent_bytes_total"
 ROWS = 150_000  # far more than socket buffers hold

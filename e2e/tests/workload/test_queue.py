@@ -77,6 +77,7 @@ class Client(threading.Thread):
             self.error = error
 
 
+@pytest.mark.long("limits")
 def test_many_clients_and_few_slots(engine):
     work, clients, most = [], [], 0
     for i in range(CLIENTS):
@@ -100,6 +101,7 @@ def test_many_clients_and_few_slots(engine):
     engine.wait("nothing is left", lambda: [engine.load_document()[k] for k in ("pending", "running", "required_slots")] == [0, 0, 0])
 
 
+@pytest.mark.long("limits")
 def test_a_node_that_joins_has_work_at_once(engine):
     rows = ROWS if SOAK else 80
     clients = [Client(engine, SLOW.format("bucket") + f" AND c.k < {rows}") for _ in range(16)]
@@ -210,6 +212,7 @@ def test_a_query_waits_while_every_compute_node_is_marked(engine):
         assert c.rows == right(i), (i, c.error)
 
 
+@pytest.mark.long("limits")
 def test_a_hung_replica_ends_a_load_soon():
     """A backend that takes connections and no bytes costs a load its success, not a minute and a half of its client."""
     with Faulty(be=2, s3=False) as e:

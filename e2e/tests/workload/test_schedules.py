@@ -67,6 +67,7 @@ def moments():
     return sorted(found)
 
 
+@pytest.mark.long("variants")
 def test_sixty_days_across_clock_changes():
     engine = Simulated(be=1)
     engine.jump(dt.datetime.combine(FIRST, dt.time(), dt.UTC) - dt.timedelta(days=1))

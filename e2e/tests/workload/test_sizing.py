@@ -12,6 +12,7 @@ import pytest
 from engine_fixture import Client, Engine
 from freezing import freeze
 
+pytestmark = pytest.mark.long("limits")
 GROUPS = "SELECT count(*) FROM (SELECT concat(generate_series, repeat('x', 2000)) s FROM TABLE(generate_series(1, {})) GROUP BY s) x"
 
 

@@ -5,6 +5,7 @@ import pytest
 from faults_fixture import Faulty
 from stage_faults import losing_outputs, unfinished_tasks
 
+pytestmark = pytest.mark.quick
 ROWS = 100_000
 RANKED = ("SELECT count(*), sum(k), max(sleep(pause * n)) FROM (SELECT k, pause, row_number() OVER (PARTITION BY id ORDER BY k) n "
           "FROM (SELECT *, {} id FROM t) u) x")

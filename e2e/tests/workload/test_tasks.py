@@ -6,6 +6,7 @@ import pytest
 
 from faults_fixture import Faulty
 
+pytestmark = pytest.mark.quick
 ANN = {"user": "ann"}
 SLOW = "SELECT count(*) n FROM d.gate, range(100000000000000) WHERE range % 7 = n"  # as long as the gate has a row
 

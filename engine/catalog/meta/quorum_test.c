@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include <pthread.h>
 #include <signal.h>
 

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

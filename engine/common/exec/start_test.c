@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* Children that do not come up, or stop working. */
 #include <errno.h>
 #include <fcntl.h>

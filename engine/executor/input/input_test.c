@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include "engine/executor/task/fixture.h"
 
 static void rowsets_are_written_and_read(void **state)

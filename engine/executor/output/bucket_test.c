@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include "engine/executor/task/fixture.h"
 
 #include <inttypes.h>

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* Statistics of files that DuckDB wrote: exact where all rows are looked at, near where only some are. */
 #include "engine/executor/output/stats.h"
 

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

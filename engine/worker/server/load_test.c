@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 #include "engine/worker/server/fixture.h"
 
 #include <netinet/in.h>

@@ -1,3 +1,4 @@
+/* Tier: not in make test-quick. */
 /* Upgrades, and volumes that grow. */
 #include <errno.h>
 
