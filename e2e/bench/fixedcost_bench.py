@@ -4,6 +4,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import re
 import statistics
 from typing import Any
 
@@ -33,25 +34,36 @@ class Subject:
     def __init__(self, build: pathlib.Path, engine: scan_bench.Engine) -> None:
         self.build, self.engine = build, engine
         self.cursor = engine.connect(database="ledger", autocommit=True).cursor()
+        self.cursor.execute("SET roost_enable_result_cache = false")
         self.ms: dict[str, list[float]] = collections.defaultdict(list)
 
     def run(self, work: str, statements: list[str]) -> list[Any]:
-        before, rows = self.engine.cpu_seconds(), []
+        before, fe_before, rows = self.engine.cpu_seconds(), self.engine.node_seconds("fe"), []
         for sql in statements:
             self.cursor.execute(sql)
             rows.append(list(self.cursor.fetchall()))
+        self.ms[f"{work} on the FE"].append(1000 * (self.engine.node_seconds("fe") - fe_before) / len(statements))
         self.ms[work].append(1000 * (self.engine.cpu_seconds() - before) / len(statements))
         return rows
 
     def row(self) -> str:
-        mix, few, many = (statistics.median(self.ms[work][scan_bench.WARMING_ROUNDS:]) for work in ("mix", "by_month", "by_day"))
-        return f"| {scan_bench.version_of(self.build)} | {mix:.1f} | {few:.1f} | {1000 * (many - few) / MORE_FILES:.1f} |\n"
+        ms = {work: statistics.median(rounds[scan_bench.WARMING_ROUNDS:]) for work, rounds in self.ms.items()}
+        file_us = 1000 * (ms["by_day"] - ms["by_month"]) / MORE_FILES
+        figures = ms["mix"], ms["mix on the FE"], ms["new on the FE"], ms["by_month"], file_us
+        return f"| {scan_bench.version_of(self.build)} | {' | '.join(f'{figure:.2f}' for figure in figures)} |\n"
+
+
+def as_new_report(sql: str, number: int) -> str:
+    """A constant column gives the report a text and a logical plan that no cache has."""
+    return re.sub(r"(?m)^(SELECT .*?)\sFROM ", rf"\1, {number} AS edition FROM ", sql, count=1)
 
 
 def measure(subjects: list[Subject], users: monthend_bench.Users, rounds: int) -> None:
     for number in range(scan_bench.WARMING_ROUNDS + rounds):
         work = {table: [SIMPLE.format(table, 199 - BATCH * number - k) for k in range(BATCH)] for table in ("by_month", "by_day")}
         work["mix"] = [sql.format(journal="lake.d.by_month") for _, sql in users.draw("narrow", 1)]
+        work["new"] = [as_new_report(sql.format(journal="lake.d.by_month"), 100 * number + k)
+                       for k, (_, sql) in enumerate(users.draw("narrow", 1))]
         for name, statements in work.items():
             results = [subject.run(name, statements) for subject in (subjects[::-1] if number % 2 else subjects)]
             for sql, first, last in zip(statements, results[0], results[-1], strict=True):
@@ -82,9 +94,10 @@ def main() -> None:
     args.out.write_text(f"""# The fixed cost of a report
 `make bench PART=fixedcost`. CPU time of the FE, one BE and one CN for reports with new literals on {ROWS:,} rows in 36 Iceberg files:
 medians of {args.rounds} interleaved rounds. The cost of a file follows from the simple report on the same rows in 1,096 files.
+A new report is one of the mix with a text that no cache has. The FE's time includes its `roost-duck`. The result cache is off.
 
-| Release | Month-end mix, ms | Sum for one entity, ms | Each file, µs |
-|---|---|---|---|
+| Release | Month-end mix, ms | The FE's part, ms | The FE's part of a new report, ms | Sum for one entity, ms | Each file, µs |
+|---|---|---|---|---|---|
 {rows}""")
 
 
