@@ -199,6 +199,8 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 		json_object_set_new(j, "attempts", json_integer(attempts));
 		json_object_set(j, "retries", end->retries);
 	}
+	if (end && end->steps)
+		json_object_set(j, "steps", end->steps);
 	if (end && end->fallback)
 		json_object_set_new(j, "fallback", text_json(str_of(end->fallback)));
 	json_object_set_new(j, "stages", stages ? json_deep_copy(stages) : json_array());

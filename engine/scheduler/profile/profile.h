@@ -4,6 +4,7 @@
  * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_RETAINED_MAX of them; the oldest are evicted.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, attempts, retries: {CAUSE: count},
+ * steps: {bindings, snapshots, optimizations, placements},
  * stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored, task_ms, spill_bytes, remote_bytes,
  * operators, operator_tasks}…], cause, cost: {gets, puts, hedged, bytes_read,
@@ -77,6 +78,7 @@ struct profile_end {
 	json_t *stages;  /* stolen */
 	json_t *cost;    /* may be NULL */
 	json_t *retries; /* by cause; may be NULL */
+	json_t *steps;   /* The counts of the planning steps, or NULL. */
 };
 void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *end);
 

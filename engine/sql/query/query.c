@@ -96,6 +96,7 @@ static int bind_tree(struct sql_query *q, struct bind_catalog catalog)
 {
 	const struct sql_query_context *cx = q->cx;
 	int rc = q->ast ? 0 : sql_query_parse(q);
+	q->steps[SQL_STEP_BIND]++;
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->attempt.bound, q->err);
@@ -131,6 +132,7 @@ int sql_query_bind(struct sql_query *q)
 static int bind_once(struct sql_query *q, bool defers, unsigned without)
 {
 	int rc = bind_tables(q, catalog_of(q, defers, true, without));
+	q->steps[SQL_STEP_SNAPSHOT]++;
 	if (rc == 0 && q->step)
 		rc = sql_mv_step_plan(q);
 	if (rc == 0 && q->shape)
@@ -269,6 +271,7 @@ static int plan(struct sql_query *q)
 		                 .oversized = q->oversized,
 		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };
+	q->steps[SQL_STEP_PLACE]++;
 	rc = sql_query_plan_cached(q, &in);
 	if (rc < 0)
 		return rc;

@@ -138,6 +138,7 @@ struct sql_query {
 
 	/* What it reports. */
 	bool streams, streamed; /* its sink takes rows while it runs; and has */
+	unsigned steps[SQL_STEPS]; /* The number of times that each planning step has run. */
 	struct coord_usage usage;
 	struct profile_run watch; /* what others may see of it */
 	struct buf redacted;      /* the text of watch.sql */

@@ -73,6 +73,13 @@ static bool may_quote_data(const struct sql_query *q, int rc)
 	return (ran || q->err->cause != RPC_CAUSE_NONE) && sql_retry_may_blame_data(rc, q->err);
 }
 
+static json_t *steps_json(const struct sql_query *q)
+{
+	return json_pack("{s:i, s:i, s:i, s:i}", "bindings", q->steps[SQL_STEP_BIND], "snapshots",
+	                 q->steps[SQL_STEP_SNAPSHOT], "optimizations", q->steps[SQL_STEP_OPTIMIZE],
+	                 "placements", q->steps[SQL_STEP_PLACE]);
+}
+
 int sql_query_watched(struct sql_query *q, int rc)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -97,6 +104,8 @@ int sql_query_watched(struct sql_query *q, int rc)
 		end.keep ? coord_cost_json(&q->usage, &sql_query_exchange(q)->prices) : NULL;
 	_cleanup_json_ json_t *retries =
 		end.keep && q->retry.history ? sql_retry_json(q->retry.history) : NULL;
+	_cleanup_json_ json_t *steps = end.keep ? steps_json(q) : NULL;
+	end.steps = steps;
 	end.cost = cost;
 	end.retries = retries;
 	if (quotes_data)

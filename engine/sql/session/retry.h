@@ -18,6 +18,9 @@
 #include "engine/sql/plancache/plans.h"
 #include "lib/base/err.h"
 
+/* The steps that plan a query, in order (docs/design/engine.md). */
+enum sql_step { SQL_STEP_BIND, SQL_STEP_SNAPSHOT, SQL_STEP_OPTIMIZE, SQL_STEP_PLACE, SQL_STEPS };
+
 /* What a retry discards. */
 enum sql_retry_scope {
 	SQL_RETRY_BINDING,      /* the copies of a query's tables */

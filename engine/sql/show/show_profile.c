@@ -95,6 +95,15 @@ static void add_summary(struct buf *out, const json_t *j)
 	for (void *at = json_object_iter(retries); at; at = json_object_iter_next(retries, at))
 		(void)buf_addf(out, "        %s: %lld\n", json_object_iter_key(at),
 		               (long long)json_integer_value(json_object_iter_value(at)));
+	const json_t *steps = json_object_get(j, "steps");
+	if (steps)
+		(void)buf_addf(out,
+		               "    Bindings: %lld\n    Snapshots: %lld\n    Optimizations: %lld\n"
+		               "    Placements: %lld\n",
+		               (long long)data_get_int(steps, "bindings", 0),
+		               (long long)data_get_int(steps, "snapshots", 0),
+		               (long long)data_get_int(steps, "optimizations", 0),
+		               (long long)data_get_int(steps, "placements", 0));
 	add_times(out, j, times, ARRAY_LEN(times));
 }
 

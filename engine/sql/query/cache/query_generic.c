@@ -209,6 +209,8 @@ bool sql_query_from_generic(struct sql_query *q)
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
 	}
+	q->steps[SQL_STEP_SNAPSHOT]++;
+	q->steps[SQL_STEP_PLACE]++;
 	sql_generic_print(g, &q->parameters, &d->stages[0]);
 	sql_logical_used += values != NULL;
 	coord_dag_free(q->attempt.dag);

@@ -46,6 +46,7 @@ int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t *
                        struct err *err)
 {
 	struct sql_query *q = arg;
+	q->steps[SQL_STEP_OPTIMIZE]++;
 	if (q->text.len > SQL_PLANS_TEXT)
 		return exec_plan(q->cx->server->parser, ddl, ast, ret_plan, err);
 	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
