@@ -51,8 +51,8 @@ struct plan_input {
 	uint64_t random; /* not 0: strategies are chosen by it instead of by cost (tests) */
 };
 
-/* q->node is taken apart: plan a query once. To plan again, bind again (the catalog has changed as well). */
-int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_dag **ret,
+/* Leaves the query unchanged, so it can be planned again for other nodes. */
+int plan_make(const struct plan_query *bound, const struct plan_input *in, struct coord_dag **ret,
               struct err *err);
 
 /* For INSERT: the query's columns cast to these types under these names, in this order; from[i] is the query's column

@@ -13,6 +13,7 @@
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/plan/simplify.h"
+#include "engine/planner/query/clone.h"
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/query/kernels.h"
@@ -156,9 +157,10 @@ static int plan(struct planner *p)
 	return rc == PLAN_NOT ? simplified_stages(p) : rc;
 }
 
-int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_dag **ret,
+int plan_make(const struct plan_query *bound, const struct plan_input *in, struct coord_dag **ret,
               struct err *err)
 {
+	_cleanup_(plan_draft_freep) struct plan_query *q = plan_draft_new(bound);
 	_cleanup_(coord_dag_freep) struct coord_dag *dag = coord_dag_new();
 	_cleanup_json_ json_t *s3 = NULL;
 	if (in->s3_json && data_json_parse(str_of(in->s3_json), &s3, err) < 0)

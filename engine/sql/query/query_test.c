@@ -167,6 +167,11 @@ static json_t *plan_case(json_t *catalog, const char *name, const json_t *c, str
 	for (size_t i = 0; i < q->n_names; i++)
 		json_array_append_new(names, json_string(q->names[i]));
 	json_t *plan = coord_dag_json(dag);
+	_cleanup_(coord_dag_freep) struct coord_dag *again = NULL;
+	assert_int_equal(plan_make(q, &in, &again, &err), 0);
+	_cleanup_json_ json_t *second = coord_dag_json(again);
+	if (!json_equal(plan, second))
+		fail_msg("%s: planning has changed the bound query", name);
 	json_object_set_new(plan, "names", names);
 	json_object_set_new(plan, "explain", plan_explain(dag));
 	return plan;
