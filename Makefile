@@ -1,4 +1,4 @@
-# Roost: `make run` and `make test` are the two commands; docs/MAP.md says what lies where.
+# Roost: `make run` and `make test` are the two commands; docs/development/MAP.md says what lies where.
 # Adding a source, a test (foo_test.c) or a fuzz target (foo_fuzz.c) is adding a file: wildcards find it.
 SHELL := /bin/bash
 MAKEFLAGS += --no-builtin-rules

@@ -2,7 +2,7 @@
 """Checks of the tree that a compiler does not make: dependencies between modules, one prefix per module, sizes, format, READMEs.
 
 Usage: lint.py [--objects DIR] [--map]   DIR: where the objects of a plain build lie (prefixes and references are read from them);
---map writes the picture of the modules into docs/MAP.md.
+--map writes the picture of the modules into docs/development/MAP.md.
 Prints one line a finding, `path:line: what is wrong and what is allowed`; exit 1 when there is one.
 """
 import argparse
@@ -17,7 +17,7 @@ from remembered import ROOT, digest, note_clean, was_clean
 
 LIB = ["lib/base", "lib/data", "lib/net", "lib/kube", "lib/mysql"]
 WORDS = ["lib/kube/kinds.h", "lib/kube/login.h"]  # what can be said of Kubernetes without a client
-# Module -> the modules that it may include besides itself; docs/MAP.md shows them (--map).
+# Module -> the modules that it may include besides itself; docs/development/MAP.md shows them (--map).
 DEPENDENCIES = {
     "lib/base": [],
     "lib/data": ["lib/base"],
@@ -127,7 +127,7 @@ FILE_LINES, FUNCTION_LINES, README_LINES = 600, 70, 30
 
 
 def module_map() -> str:
-    """DEPENDENCIES as docs/MAP.md shows them; `x+` is x and all that x may include."""
+    """DEPENDENCIES as docs/development/MAP.md shows them; `x+` is x and all that x may include."""
     lines = []
     for module, allowed in DEPENDENCIES.items():
         if module.startswith("engine/") and module not in ("engine/import", "engine/local"):
@@ -146,13 +146,13 @@ def module_map() -> str:
 
 
 def check_map(findings: list[str], write: bool) -> None:
-    page = ROOT / "docs/MAP.md"
+    page = ROOT / "docs/development/MAP.md"
     before, was, after = page.read_text().split("```\n", 2)
     if was != module_map() and write:
         page.write_text(f"{before}```\n{module_map()}```\n{after}")
     elif was != module_map():
         line = next((n for n, (a, b) in enumerate(zip(was.splitlines(), module_map().splitlines(), strict=False)) if a != b), 0)
-        findings.append(f"docs/MAP.md:{before.count(chr(10)) + 2 + line}: the modules or dependencies differ from DEPENDENCIES; run e2e/tools/lint.py --map")
+        findings.append(f"docs/development/MAP.md:{before.count(chr(10)) + 2 + line}: the modules or dependencies differ from DEPENDENCIES; run e2e/tools/lint.py --map")
 
 
 def tracked(pattern):
@@ -189,7 +189,7 @@ def check_dependencies(path, lines, findings):
             findings.append(f"{path.relative_to(ROOT)}:{number}: include \"{target}\" is not written from the root of the tree")
             continue
         if not may_use(DISPATCHERS.get(str(path.relative_to(ROOT)), module), target):
-            findings.append(f"{path.relative_to(ROOT)}:{number}: {module} may not include {target} (a dependency on a higher module); docs/MAP.md has the order")
+            findings.append(f"{path.relative_to(ROOT)}:{number}: {module} may not include {target} (a dependency on a higher module); docs/development/MAP.md has the order")
 
 
 def check_sizes(path, lines, findings):
@@ -247,7 +247,7 @@ def check_references(table: list[tuple[str, str, str, str]], findings: list[str]
         layer = DISPATCHERS.get(obj.removesuffix(".o") + ".c", module)
         if kind == "U" and symbol in defined and not any(may_use(layer, where) for where in defined[symbol]):
             findings.append(f"{obj.removesuffix('.o')}.c: {module} may not use {symbol} of {defined[symbol][0].removesuffix('.o')}.c; "
-                            "docs/MAP.md has the order")
+                            "docs/development/MAP.md has the order")
 
 
 def check_format(files, findings):

@@ -1,4 +1,4 @@
-"""Runs the SQL reference and the guides, each from top to bottom in one session. docs/testing.md describes the notation."""
+"""Runs the SQL reference and the guides, each from top to bottom in one session. docs/development/testing.md describes the notation."""
 import re
 import subprocess
 

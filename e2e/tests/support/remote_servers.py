@@ -50,7 +50,7 @@ def mysql(stack: ExitStack, folder: Path, port: int) -> Client:
     """Debian has no MySQL, so this needs micromamba."""
     home = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "roost/mysql-9.6.0"
     if not (home / "bin/mysql").exists():
-        assert shutil.which("micromamba"), "the MySQL server comes from conda-forge; install micromamba (docs/testing.md)"
+        assert shutil.which("micromamba"), "the MySQL server comes from conda-forge; install micromamba (docs/development/testing.md)"
         run("micromamba", "create", "-qy", "-p", home, "--override-channels", "-c", "conda-forge",
             "mysql-server=9.6.0", "mysql-client=9.6.0")
     options = "--no-defaults", f"--datadir={folder}/mysql", "--user=root", "--innodb-redo-log-capacity=8M"
