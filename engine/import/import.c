@@ -231,7 +231,7 @@ static int load(struct import *im, struct destination *d, struct err *err)
 		return err_set(err, -EINVAL, "--omit applies to one file; load them separately");
 	if (job->options.widen && job->options.round)
 		return err_set(err, -EINVAL, "specify either --widen or --round");
-	if (!job->dry_run)
+	if (job->sql)
 		(void)import_sql(d->job, &im->target, err, "SHOW COLUMNS FROM %s", d->table);
 	if (im->target && is_view(d))
 		return err_set(err, -EINVAL,

@@ -51,7 +51,7 @@ struct import_job {
 	size_t row_max;   /* bytes; 0: 64 MiB */
 	json_t *sheets;   /* optional: receives the names of a workbook's sheets */
 	json_t *preview; /* optional: receives an array of column names, and one for each of the first rows */
-	bool dry_run; /* only reports the schema; needs neither sql nor host */
+	bool dry_run; /* only reports; needs no host, and without sql assumes a new table */
 
 	const char *host, *user, *password; /* for Stream Load at an FE or a worker */
 	int port;

@@ -15,6 +15,19 @@ static struct str read_magic(const struct import_input *in, char bytes[MAGIC_BYT
 	return (struct str){ bytes, n > 0 ? (size_t)n : 0 };
 }
 
+/* A CSV header can begin with PAR1 too. A file that has lost its footer is recognized by the usual start of a page header. */
+static bool is_parquet(const struct import_input *in, struct str magic)
+{
+	unsigned char end[8]; /* the length of the footer, and the magic number again */
+	if (str_starts(magic, "PAR1\x15"))
+		return true;
+	if (!str_starts(magic, "PAR1") ||
+	    pread(in->fd, end, sizeof(end), in->size - (off_t)sizeof(end)) != sizeof(end))
+		return false;
+	const int64_t footer = end[0] | end[1] << 8 | end[2] << 16 | (int64_t)end[3] << 24;
+	return memcmp(end + 4, "PAR1", 4) == 0 && footer < in->size;
+}
+
 static int append(void *arg, const char *data, size_t len, struct err *err)
 {
 	struct import_input *in = arg;
@@ -112,7 +125,7 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 		return import_workbook_convert(job, in, err);
 	if (o->sheet)
 		return err_set(err, -EINVAL, "--sheet applies only to .xlsx workbooks");
-	in->parquet = str_starts(magic, "PAR1\x15");
+	in->parquet = is_parquet(in, magic);
 	in->checked |= in->parquet;
 	return in->size ? 0 : err_set(err, -EINVAL, "the file is empty");
 }

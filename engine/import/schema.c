@@ -386,7 +386,7 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 			c->guessed = guessed;
 		}
 	}
-	if (o->excluded && !text_dates && !im->job->dry_run)
+	if (o->excluded && !text_dates && im->job->sql)
 		return err_set(err, -EINVAL,
 		               "%s: in Parquet, --date-order applies only to strings for the DATE "
 		               "and DATETIME columns of an existing table",

@@ -164,6 +164,7 @@ static int load(struct command *c)
 		                  &err) < 0)
 			return local_fail("load", &err, LOCAL_EXIT_CONNECTION);
 		c->mysql = mysql;
+		c->job.sql = run_sql;
 		c->job.port = c->job.port ? c->job.port : find_http_port(c);
 	}
 	c->job.host = c->server.host;
@@ -195,7 +196,6 @@ int local_load_main(int argc, char **argv)
 		.job = { .files = files,
 		         .temp_dir = temp && *temp ? temp : "/tmp",
 		         .temp_max = INT64_MAX,
-		         .sql = run_sql,
 		         .report = report,
 		         .progress = show_progress,
 		         .arg = &c },
