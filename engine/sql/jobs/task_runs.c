@@ -6,6 +6,7 @@
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/views/mv_definer.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
@@ -275,6 +276,33 @@ static void add_refresh(struct sql_session *s, const struct task_run *r, struct 
 	add_run(s, name, is, rows);
 }
 
+static bool has_failure(const struct sql_task_runs *t, int64_t view, const char *error)
+{
+	for (const struct task_run *r = t->ring; r < t->ring + SQL_TASK_RUNS; r++)
+		if (r->view == view && r->error && strcmp(r->error, error) == 0)
+			return true;
+	return false;
+}
+
+/* The catalog has the failure of a view's last refresh, also after a restart or a failover. */
+static void each_stored_failure(struct sql_session *s, typeof(add_refresh) *add,
+                                struct sql_rows *rows)
+{
+	size_t at = 0;
+	for (const struct meta_table *view; (view = meta_next_table(s->server->meta, NULL, &at));) {
+		const char *error = data_str(json_object_get(view->properties, SQL_MV_ERROR)).p;
+		if (!str_of(error).len || has_failure(s->server->task_runs, view->id, error))
+			continue;
+		const int64_t ts = sql_mv_number(view->properties, SQL_MV_ERROR_TS);
+		autofree char *copy = xstrdup(error);
+		const struct task_run run = {
+			.view = view->id, .began_ts = ts, .ended_ts = ts, .error = copy
+		};
+		if (ts)
+			add(s, &run, rows);
+	}
+}
+
 static void each_refresh(struct sql_session *s, typeof(add_refresh) *add, struct sql_rows *rows)
 {
 	struct sql_task_runs *t = s->server->task_runs;
@@ -282,6 +310,7 @@ static void each_refresh(struct sql_session *s, typeof(add_refresh) *add, struct
 	pthread_mutex_lock(&t->lock);
 	for (uint64_t age = 1; age <= t->begun && age <= SQL_TASK_RUNS; age++)
 		add(s, &t->ring[(t->begun - age) % SQL_TASK_RUNS], rows);
+	each_stored_failure(s, add, rows);
 	pthread_mutex_unlock(&t->lock);
 	meta_rdunlock(s->server->meta);
 }

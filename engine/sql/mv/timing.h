@@ -10,7 +10,6 @@
 #define SQL_MV_SCHEDULE "roost.mv_schedule" /* "start zone", as in jobs/schedule.h */
 #define SQL_MV_SLOT "roost.mv_slot"         /* the last scheduled refresh that was completed */
 #define SQL_MV_ERROR_CODE "roost.mv_error_code"
-#define SQL_MV_ERROR_TS "roost.mv_error_ts" /* ms */
 
 /* For CREATE and ALTER … REFRESH: adds the schedule to properties. immediate: a refresh is due at once. */
 int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool immediate,

@@ -192,10 +192,10 @@ bool sql_reads_blindly(struct sql_session *s)
 bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
 {
 	const struct meta_table *t = meta_table_by_id(s->server->meta, l->table);
-	bool own_failure = !l->table && strcmp(l->user, s->user) == 0; /* it records no table */
-	return is_root(s) || own_failure ||
-	       (t && sql_sees_table(s, t) &&
-	        (strcmp(l->user, s->user) == 0 || sql_sees_sizes(s, t)));
+	const bool own = strcmp(l->user, s->user) == 0;
+	if (strcmp(l->state, "FINISHED") != 0)
+		return is_root(s) || own;
+	return is_root(s) || (t && sql_sees_table(s, t) && (own || sql_sees_sizes(s, t)));
 }
 
 bool sql_sees_errors_of(const struct sql_session *s, const char *user)

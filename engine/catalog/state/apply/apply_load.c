@@ -538,6 +538,8 @@ int meta_apply_abort_load(struct meta_state *s, const json_t *p, json_t **ret_re
 	const char *reason = data_get_str(p, "reason");
 	l->reason = reason ? xstrndup(reason, REASON_MAX) : xstrdup("");
 	l->state = xstrdup("CANCELLED");
+	if (s->level >= META_LEVEL_21)
+		l->table = data_get_int(p, "table", 0);
 	*ret_result = json_object();
 	meta_state_add_load(s, TAKE_PTR(l));
 	return 0;

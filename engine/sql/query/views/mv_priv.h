@@ -24,6 +24,7 @@
 #define SQL_MV_MISMATCH \
 	"roost.mv_mismatch"           /* why its query no longer fits its columns; "": it does */
 #define SQL_MV_ERROR "roost.mv_error" /* The error of the last refresh; "": it succeeded. */
+#define SQL_MV_ERROR_TS "roost.mv_error_ts" /* ms */
 #define SQL_MV_STOPPED \
 	"roost.mv_stopped" /* It is set while automatic refreshes fail permanently. */
 
