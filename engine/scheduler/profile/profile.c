@@ -181,6 +181,8 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 	for (size_t i = 0; i < PROFILE_PHASES; i++)
 		json_object_set_new(j, took[i], json_integer(r->took_us[i] / 1000));
 	json_object_set_new(j, "queue_us", json_integer(r->took_us[PROFILE_QUEUED]));
+	if (r->sql.len >= PROFILE_SQL_MAX)
+		json_object_set_new(j, "sql_truncated", json_true());
 	if (r->into)
 		json_object_set_new(j, "into", text_json(str_of(r->into)));
 	if (end)

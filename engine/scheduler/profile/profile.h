@@ -2,7 +2,7 @@
  *
  * Thread: safe. A query's struct profile_run is on its session's stack and belongs to that thread, except for fields read under the
  * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_RETAINED_MAX of them; the oldest are evicted.
- * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
+ * A profile: {query_id, user, db, into, sql, sql_truncated, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, attempts, retries: {CAUSE: count},
  * steps: {bindings, snapshots, optimizations, placements},
  * stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
@@ -25,7 +25,7 @@
 enum {
 	PROFILE_RETAINED_MAX = 500,
 	PROFILE_BYTES_MAX = 32 * 1024 * 1024,
-	PROFILE_SQL_MAX = 16 * 1024, /* of a statement's text */
+	PROFILE_SQL_MAX = 256 * 1024, /* of a statement's text */
 	PROFILE_ID_MAX = 40,
 	PROFILE_FALLBACKS_MAX = 64, /* different reasons that are counted apart */
 };
