@@ -156,6 +156,7 @@ int front_start(const struct front_config *config, struct front **ret, struct er
 	struct front *f = xcalloc(1, sizeof(*f));
 	f->config = *config;
 	pthread_mutex_init(&f->decisions_lock, NULL);
+	pthread_mutex_init(&f->runs_lock, NULL);
 	f->decisions = json_array();
 	f->pools = json_object();
 	f->start_ts = clock_real_ms();
@@ -204,6 +205,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 	front_history_stop(f->history);
 	pthread_mutex_destroy(&f->keys.lock);
 	json_decref(f->decisions);
+	vec_free(&f->runs);
 	json_decref(f->pools);
 	free(f);
 }

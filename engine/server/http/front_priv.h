@@ -10,6 +10,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/server/http/front.h"
+#include "lib/base/vec.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/catalog/state/access/login.h"
@@ -59,6 +60,8 @@ struct front {
 	atomic_uint next_worker; /* round robin of the redirects */
 	atomic_int statements;   /* that run over HTTP */
 	atomic_int imports;
+	pthread_mutex_t runs_lock;
+	VEC(struct front_statement *) runs; /* The running statements, for their cancellation. */
 	atomic_bool stopping;
 	struct front_history *history;
 };

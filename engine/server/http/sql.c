@@ -12,11 +12,12 @@
 
 enum { STATEMENTS_PER_THREAD = 32, STOP_STEP_MS = 20 };
 
-struct statement {
+struct front_statement {
 	struct front *front;
 	struct http_req *req;
 	char *user, *db;
 	json_t *groups, *request;
+	atomic_bool cancelled;
 };
 
 static int statements_max(const struct front *f)
@@ -24,7 +25,7 @@ static int statements_max(const struct front *f)
 	return STATEMENTS_PER_THREAD * (int)(f->config.threads > 2 ? f->config.threads : 2);
 }
 
-static void drop(struct statement *s)
+static void drop(struct front_statement *s)
 {
 	free(s->user);
 	free(s->db);
@@ -40,13 +41,42 @@ static void refuse(struct http_req *r, int status, const char *message)
 
 static bool is_gone(void *arg)
 {
-	const struct statement *s = arg;
-	return atomic_load(&s->front->stopping) || http_req_gone(s->req);
+	const struct front_statement *s = arg;
+	return s->cancelled || atomic_load(&s->front->stopping) || http_req_gone(s->req);
+}
+
+static void add_run(struct front_statement *s)
+{
+	struct front *f = s->front;
+	pthread_mutex_lock(&f->runs_lock);
+	vec_push(&f->runs, s);
+	pthread_mutex_unlock(&f->runs_lock);
+}
+
+static void remove_run(const struct front_statement *s)
+{
+	struct front *f = s->front;
+	pthread_mutex_lock(&f->runs_lock);
+	for (size_t i = 0; i < f->runs.n; i++)
+		if (f->runs.v[i] == s)
+			f->runs.v[i] = f->runs.v[--f->runs.n];
+	pthread_mutex_unlock(&f->runs_lock);
+}
+
+/* Unlike a closed connection, this leaves the client the response, which reports what was stored. */
+static void cancel_run(struct front *f, const char *user, const char *id)
+{
+	pthread_mutex_lock(&f->runs_lock);
+	for (size_t i = 0; i < f->runs.n; i++)
+		if (strcmp(f->runs.v[i]->user, user) == 0 &&
+		    data_is(f->runs.v[i]->request, "runId", id))
+			f->runs.v[i]->cancelled = true;
+	pthread_mutex_unlock(&f->runs_lock);
 }
 
 static void *run(void *arg)
 {
-	struct statement *s = arg;
+	struct front_statement *s = arg;
 	struct front *f = s->front;
 	struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf out = BUF_INIT(FRONT_RESULT_MAX);
@@ -60,13 +90,16 @@ static void *run(void *arg)
 		                     .gone = is_gone,
 		                     .failure = failure,
 		                     .gone_arg = s };
+	add_run(s);
 	int rc = f->config.sql(f->config.arg, &q, &out, query_id, &err);
+	remove_run(s);
 	if (*query_id)
 		http_answer_header(s->req, "X-StarRocks-Query-Id", query_id);
 	if (rc < 0)
 		front_answer(s->req, 500,
-		             json_pack("{s:s, s:s, s:O*}", "status", "FAILED", "msg", err.msg,
-		                       "position", json_object_get(failure, "position")));
+		             json_pack("{s:s, s:s, s:O*, s:O*}", "status", "FAILED", "msg", err.msg,
+		                       "position", json_object_get(failure, "position"), "session",
+		                       json_object_get(failure, "session")));
 	else
 		http_answer(s->req, 200, "application/x-ndjson; charset=utf-8",
 		            (struct str){ buf_cstr(&out), out.len });
@@ -115,6 +148,9 @@ void front_sql(void *arg, struct http_req *r)
 	} else if (data_json_parse(http_req_body(r), &request, &err) < 0 ||
 	           !json_is_object(request)) {
 		refuse(r, 400, err.msg[0] ? err.msg : "a JSON object is wanted");
+	} else if (*data_text(request, "cancel")) {
+		cancel_run(f, user, data_text(request, "cancel"));
+		front_answer(r, 200, json_pack("{s:s}", "status", "OK"));
 	} else if (atomic_fetch_add(&f->statements, 1) >= statements_max(f) ||
 	           atomic_load(&f->stopping)) {
 		atomic_fetch_sub(&f->statements, 1);
@@ -123,9 +159,10 @@ void front_sql(void *arg, struct http_req *r)
 		       "Too many statements are running over HTTP; retry later or use the MySQL "
 		       "protocol");
 	} else {
-		struct statement *s = xcalloc(1, sizeof(*s));
-		*s = (struct statement){
-			f, r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(groups), TAKE_PTR(request)
+		struct front_statement *s = xcalloc(1, sizeof(*s));
+		*s = (struct front_statement){
+			f,    r, TAKE_PTR(user), TAKE_PTR(db), TAKE_PTR(groups), TAKE_PTR(request),
+			false
 		};
 		http_hold(r);
 		if (thread_detached(run, s, STACK_STATEMENT_BYTES) < 0) {

@@ -2,13 +2,14 @@
 
 #include <errno.h>
 
-#include "engine/catalog/state/external.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/parser/grammar/statement.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/server/mysql/conn.h"
 #include "engine/server/mysql/handshake.h"
+#include "engine/server/mysql/http_state.h"
 #include "engine/parser/dialect/error_position.h"
 #include "lib/data/json.h"
 
@@ -24,6 +25,7 @@ struct json_sink {
 	uint64_t rows, affected;
 	size_t start, page_end; /* of the result's rows in out */
 	bool truncated;
+	bool hex_binary;
 	bool explain; /* its lines are one text */
 };
 
@@ -40,6 +42,17 @@ static void put_text(struct buf *out, const char *p, size_t len)
 		else
 			(void)buf_add(out, p + i, n);
 		i += n ? n : 1;
+	}
+	(void)buf_addc(out, '"');
+}
+
+static void put_hex(struct buf *out, const char *p, size_t len)
+{
+	static const char digits[] = "0123456789ABCDEF";
+	(void)buf_adds(out, "\"0x");
+	for (size_t i = 0; i < len; i++) {
+		(void)buf_addc(out, digits[(unsigned char)p[i] >> 4]);
+		(void)buf_addc(out, digits[(unsigned char)p[i] & 15]);
 	}
 	(void)buf_addc(out, '"');
 }
@@ -114,6 +127,8 @@ static void put_cell(struct json_sink *s, enum sql_type type, const struct sql_c
 		(void)buf_adds(s->out, "null");
 	else if (number)
 		(void)buf_add(s->out, c->p, c->len);
+	else if (type == SQL_TYPE_VARBINARY && s->hex_binary)
+		put_hex(s->out, c->p, c->len);
 	else
 		put_text(s->out, c->p, c->len);
 }
@@ -182,21 +197,6 @@ static bool on_cancelled(struct sql_sink *sink)
 	return sql_session_killed(s->session, false) || (s->q->gone && s->q->gone(s->q->arg));
 }
 
-static int set_variables(struct sql_session *s, const json_t *variables, struct err *err)
-{
-	const char *name;
-	json_t *value;
-	int rc = 0;
-	json_object_foreach((json_t *)(uintptr_t)variables, name, value)
-	{
-		autofree char *text = json_is_string(value) ? xstrdup(json_string_value(value))
-		                                            : json_dumps(value, JSON_ENCODE_ANY);
-		if (rc == 0)
-			rc = sql_var_set(s, name, SQL_SCOPE_SESSION, text, err);
-	}
-	return rc;
-}
-
 /* The only statement of the text, when it is one that this way is for. */
 static int read_statement(const struct wire_http_sql *q, struct sql_session *session,
                           struct str *ret, bool *ret_explain, struct err *err)
@@ -228,25 +228,6 @@ static int read_statement(const struct wire_http_sql *q, struct sql_session *ses
 	return 0;
 }
 
-/* The state that a client can pass to its next request. */
-static void put_session(const struct sql_session *session, struct buf *out)
-{
-	const char *name = meta_db_name(session->db);
-	struct str catalog = meta_catalog_name(session->db);
-	autofree char *db = !meta_is_external(session->db) ? xstrdup(name)
-	                    : *name ? xasprintf("%.*s.%s", STR_ARG(catalog), name)
-	                            : xasprintf("catalog %.*s", STR_ARG(catalog));
-	void *value;
-	(void)buf_adds(out, "{\"session\":{\"database\":");
-	put_text(out, db, strlen(db));
-	(void)buf_adds(out, ",\"variables\":{");
-	for (size_t at = 0, n = 0; map_next(session->variables, &at, &name, &value); n++) {
-		(void)buf_addf(out, "%s\"%s\":", n ? "," : "", name);
-		put_text(out, value, strlen(value));
-	}
-	(void)buf_adds(out, "}}}\n");
-}
-
 static void locate_error(const struct wire_http_sql *q, size_t statement, struct err *err)
 {
 	const struct str script = str_of(data_text(q->request, "query"));
@@ -258,21 +239,83 @@ static void locate_error(const struct wire_http_sql *q, size_t statement, struct
 	                  offset <= script.len ? json_integer((json_int_t)offset) : NULL));
 }
 
-static int run_script(struct json_sink *s, struct err *err)
+/* The uncommitted writes of a script, as of its last statement that succeeded. */
+struct pending {
+	size_t since; /* The number of the first statement that made one; 0 if there are none. */
+	VEC(int64_t) txns;
+};
+
+static void pending_release(struct pending *p)
+{
+	vec_free(&p->txns);
+}
+
+static void note_pending(struct pending *p, const struct sql_txn *t, size_t statement)
+{
+	if (!t->parts.n || !p->since)
+		p->since = t->parts.n ? statement : 0;
+	p->txns.n = 0;
+	for (size_t i = 0; i < t->parts.n; i++)
+		vec_push(&p->txns, t->parts.v[i].txn);
+}
+
+/* DDL commits the writes before it, and can then fail. */
+static bool was_committed(const struct pending *p, struct meta *m)
+{
+	for (size_t i = 0; i < p->txns.n; i++)
+		if (meta_txn_committed(m, p->txns.v[i], &(int64_t){ 0 }))
+			return true;
+	return false;
+}
+
+/* Adds to a statement's error what became of the statements before it. */
+static int explain_failure(const struct sql_session *s, const struct pending *p, size_t statement,
+                           struct err *err)
+{
+	if (statement == 1)
+		return err->code;
+	if (!p->since || was_committed(p, s->server->meta))
+		return err_wrap(err, "Statement %zu failed (the earlier ones have run)", statement);
+	/* Only an SQL error proves that a commit did not happen. */
+	if (!s->txn.open && err->code > SQL_ERR(0))
+		return err_wrap(err,
+		                "Statement %zu failed, and it is unknown whether the writes from "
+		                "statement %zu on were stored",
+		                statement, p->since);
+	return err_wrap(err,
+	                "Statement %zu failed and its transaction was rolled back, so the writes "
+	                "from statement %zu on were not stored",
+	                statement, p->since);
+}
+
+static int reject_open_transaction(const struct sql_session *s, struct err *err)
+{
+	return err_set(err, SQL_ERR(1105),
+	               "The transaction was rolled back because the script has no COMMIT; "
+	               "run BEGIN and COMMIT together%s",
+	               s->autocommitted ? ". Its writes to external tables and FILES() were "
+	                                  "stored, because they commit at once"
+	                                : "");
+}
+
+static int run_statements(struct json_sink *s, struct err *err)
 {
 	struct str rest = str_of(data_text(s->q->request, "query")), sql;
+	_cleanup_(pending_release) struct pending pending = { 0 };
 	const char *id = s->session->query_id;
 	size_t done = 0;
 	int rc = 0;
-	for (const char *from = rest.p;
-	     rc >= 0 && (rc = sql_session_split(s->session, &rest, &sql, err)) > 0; from = rest.p) {
+	for (const char *from = rest.p; (rc = sql_session_split(s->session, &rest, &sql, err)) > 0;
+	     from = rest.p) {
 		sql_audit_comment(s->session, from, sql);
 		autofree char *previous = xstrdup(id);
 		s->rows = s->affected = 0;
 		rc = on_cancelled(&s->sink)
 		             ? err_set(err, SQL_ERR(1317), "Query execution was interrupted")
 		             : sql_session_run_said(s->session, sql, &s->sink, err);
-		done += rc >= 0;
+		if (rc < 0)
+			break;
+		note_pending(&pending, &s->session->txn, ++done);
 		autofree char *warnings = json_array_size(s->session->warnings)
 		                                  ? data_json_text(s->session->warnings)
 		                                  : NULL;
@@ -281,17 +324,28 @@ static int run_script(struct json_sink *s, struct err *err)
 		               (unsigned long long)s->affected, strcmp(previous, id) != 0 ? id : "",
 		               warnings ? ",\"warnings\":" : "", str_of(warnings).p);
 	}
-	if (rc < 0)
+	if (rc < 0) {
 		locate_error(s->q, done + 1, err);
-	if (rc < 0)
-		return done ? err_wrap(err, "Statement %zu failed (the earlier ones have run)",
-		                       done + 1)
-		            : rc;
-	if (s->session->txn.open)
-		return err_set(err, SQL_ERR(1105),
-		               "The transaction was rolled back because the script has no COMMIT; "
-		               "run BEGIN and COMMIT together");
-	put_session(s->session, s->out);
+		return explain_failure(s->session, &pending, done + 1, err);
+	}
+	return s->session->txn.open ? reject_open_transaction(s->session, err) : 0;
+}
+
+static int run_script(struct json_sink *s, struct err *err)
+{
+	struct meta *m = s->session->server->meta;
+	const uint64_t stamp = meta_login_stamp(m, s->q->user);
+	const int rc = run_statements(s, err);
+	_cleanup_json_ json_t *state = wire_http_state(s->session);
+	const uint64_t new_stamp = meta_login_stamp(m, s->q->user);
+	if (new_stamp && new_stamp != stamp)
+		json_object_set_new(state, "credentialsChanged", json_true());
+	if (rc < 0) {
+		json_object_set(s->q->failure, "session", state);
+		return rc;
+	}
+	autofree char *text = data_json_text(state);
+	(void)buf_addf(s->out, "{\"session\":%s}\n", text);
 	return check_size(s, err);
 }
 
@@ -311,7 +365,8 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 		                         .ok = on_ok,
 		                         .cancelled = on_cancelled },
 		               .q = q,
-		               .out = out };
+		               .out = out,
+		               .hex_binary = data_get_bool(q->request, "hexBinary", false) };
 	struct str sql = { "", 0 };
 	uint32_t id = wire_next_id(w);
 	int rc = sql_session_new(wire_server(w), id, q->user, q->peer, &session, err);
@@ -320,7 +375,7 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 	if (rc == 0 && *q->db)
 		rc = sql_session_use(session, q->db, err);
 	if (rc == 0)
-		rc = set_variables(session, json_object_get(q->request, "sessionVariables"), err);
+		rc = wire_http_restore(session, q->request, err);
 	bool script = data_get_bool(q->request, "script", false);
 	if (rc == 0 && !script)
 		rc = read_statement(q, session, &sql, &s.explain, err);

@@ -19,7 +19,7 @@ struct wire_http_sql {
 	const json_t *request;   /* {query, sessionVariables?:{name: value}} */
 	bool (*gone)(void *arg); /* whether he still waits */
 	void *arg;
-	json_t *failure; /* gets the position of an error in a script */
+	json_t *failure; /* gets the position of a script's error, and its session */
 };
 /* out: connectionId, meta, data…, statistics, a line each. SQL_ERR codes; -E2BIG for a larger result. */
 int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out,
