@@ -2,7 +2,6 @@
 import base64
 import http.client
 import json
-import os
 from datetime import date
 from decimal import Decimal
 
@@ -50,13 +49,7 @@ def page(browser):
 
 
 def fits_both_widths(page, name):
-    for width, scheme in ((390, "dark"), (1280, "light")):
-        page.call("Emulation.setDeviceMetricsOverride", width=width, height=720, deviceScaleFactor=1, mobile=False)
-        page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
-        assert page.run("document.documentElement.scrollWidth") <= width
-        if "ROOST_PICTURES" in os.environ:
-            page.call("Runtime.evaluate", expression="showResult(); editor.refresh(); refreshView()", awaitPromise=True)
-            page.picture(f"{os.environ['ROOST_PICTURES']}/{name}-{width}.png")
+    page.pictures(name)
     assert page.run("document.documentElement.scrollHeight") < 1200
 
 
@@ -180,8 +173,7 @@ def test_external_catalogs(page):
 def test_import(engine, page, tmp_path):
     def select(content):
         (tmp_path / "Returns 2025.csv").write_bytes(content.encode())
-        field = page.call("Runtime.evaluate", expression="$('import-file')")["result"]["objectId"]
-        page.call("DOM.setFileInputFiles", files=[str(tmp_path / "Returns 2025.csv")], objectId=field)
+        page.select_file(tmp_path / "Returns 2025.csv")
         page.click("button", "Import")
 
     page.click("button", "Import file")

@@ -5,6 +5,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/records.h"
 #include "engine/catalog/state/access/privileges.h"
+#include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"
@@ -42,13 +43,14 @@ static bool is_own(void *arg, const json_t *d)
 	return data_is(d, "is.user", o->user) && !is_orphan(o->meta, d);
 }
 
-/* Takes `is` over; NULL deletes. */
+/* Takes `is` over; NULL deletes. Fails with 1213 unless the stored query equals `previous`, which may be NULL. */
 static int submit(struct meta *m, enum meta_command command, const char *key, json_t *is,
-                  struct err *err)
+                  json_t *previous, struct err *err)
 {
+	json_t *condition = previous ? json_pack("{s:O}", "query", previous) : NULL;
 	return meta_submit(m, command,
-	                   json_pack("{s:s, s:s, s:b, s:o*}", "kind", META_SAVED_QUERY, "name", key,
-	                             "if_exists", !is, "is", is),
+	                   json_pack("{s:s, s:s, s:b, s:o*, s:o*}", "kind", META_SAVED_QUERY,
+	                             "name", key, "if_exists", !is, "is", is, "if", condition),
 	                   NULL, err);
 }
 
@@ -76,7 +78,7 @@ static int save(struct owner *o, struct str body, struct err *err)
 	_cleanup_json_ json_t *orphans = meta_definitions_where(
 		o->meta, META_SAVED_QUERY, REMOVED_AT_ONCE, is_orphan, o->meta);
 	DATA_EACH(d, orphans)
-		if (submit(o->meta, META_REDEFINE, data_text(d, "name"), NULL, err) < 0)
+		if (submit(o->meta, META_REDEFINE, data_text(d, "name"), NULL, NULL, err) < 0)
 			return err->code;
 	meta_rdlock(o->meta);
 	_cleanup_json_ json_t *is =
@@ -90,13 +92,13 @@ static int save(struct owner *o, struct str body, struct err *err)
 	DATA_EACH(d, own)
 		if (data_is(d, "is.query.name", name))
 			return submit(o->meta, META_REDEFINE, data_text(d, "name"), TAKE_PTR(is),
-			              err);
+			              json_object_get(request, "previous"), err);
 	if (is && json_array_size(own) == PER_USER)
 		return err_set(err, -EINVAL, "Cannot save more than %d queries; delete one first",
 		               PER_USER);
 	char key[FD_UUID];
 	fd_random_uuid(key);
-	return is ? submit(o->meta, META_DEFINE, key, TAKE_PTR(is), err) : 0;
+	return is ? submit(o->meta, META_DEFINE, key, TAKE_PTR(is), NULL, err) : 0;
 }
 
 static void serve(struct front *f, struct http_req *r, bool changes)
@@ -109,8 +111,10 @@ static void serve(struct front *f, struct http_req *r, bool changes)
 	struct owner o = { f->config.meta, user };
 	if (!status && changes && (rc = meta_catch_up(o.meta, deadline_in(CATCH_UP_MS), &err)) >= 0)
 		rc = save(&o, http_req_body(r), &err);
-	if (status || rc < 0) {
-		http_answer_error(r, status ? status : rc == -EINVAL ? 400 : 503, "%s", err.msg);
+	if (rc < 0)
+		status = rc == -EINVAL ? 400 : rc == SQL_ERR(1213) ? 409 : 503;
+	if (status) {
+		http_answer_error(r, status, "%s", err.msg);
 		return;
 	}
 	_cleanup_json_ json_t *own =

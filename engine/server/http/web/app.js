@@ -2,7 +2,6 @@
 // Shows what the server pushes over /api/roost/live; without a WebSocket it asks /api/roost/ui now and then. Text only goes in as
 // text, never as markup.
 const $ = (id) => document.getElementById(id);
-let watched = ""; // the query whose profile is shown
 let me = "", latest = { queries: [] };
 
 const put = (id, text) => { $(id).textContent = text; };
@@ -33,9 +32,21 @@ const action = (text, onclick) => Object.assign(element("button", text, "link"),
 const report = (id, text, failed) => Object.assign($(id), { textContent: text, className: failed ? "why" : "" });
 const messageOf = (body) => body?.msg ?? body?.error?.message;
 
+// On a phone, the editor's status line can be far from the button that was pressed.
+const announce = (text, failed) => report("told", text, failed).scrollIntoView({ block: "nearest" });
+
+// A response without a message comes from a proxy.
 async function failure(answer) {
-  const body = await answer.json().catch(() => null);
-  return Object.assign(new Error(messageOf(body) ?? `HTTP ${answer.status}`), { position: body?.position });
+  const body = await answer.json().catch(() => null), { status } = answer;
+  const message = status === 413 ? "The request is too large; a run can have 1 MiB of SQL"
+    : messageOf(body) ?? `A proxy ${status >= 500 ? "got no response from the FE" : "rejected the request"} (HTTP ${status})`;
+  return Object.assign(new Error(message), { status, body });
+}
+
+// A phone shows a row as a block, in which each cell needs its heading.
+function labelled(row, titles) {
+  titles.forEach((title, i) => { row.cells[i].dataset.title = title; });
+  return row;
 }
 
 function pill(row, text, kind) {
@@ -132,32 +143,10 @@ const ask = async (path) => (await request(path)).json();
 
 function trouble(problem) {
   $("state").className = "pill bad";
-  put("state", `no answer: ${problem.message}`);
+  put("state", problem.message);
 }
 
-async function showProfile() {
-  const id = watched;
-  if (!id) return;
-  try {
-    const profile = await ask(`/api/roost/profile?query_id=${encodeURIComponent(id)}`);
-    if (watched !== id) return;
-    drawProfile(profile);
-    if (!["Finished", "Error"].includes(profile.state)) setTimeout(showProfile, 1000);
-  } catch (problem) {
-    if (watched !== id) return;
-    put("profile-id", id);
-    put("profile-sql", "");
-    put("profile-cause", "");
-    put("profile-about", `There is no profile to show: ${problem.message}`);
-    $("plan").parentNode.hidden = true;
-    $("stage").replaceChildren();
-    drawOperators([]);
-    $("profile").hidden = false;
-    if (me) showRecord(id).catch(trouble);
-  }
-}
-
-let socket = null, again = false;
+let socket = null, again = false, wasAway = false;
 
 // The data once, with the key that lets the script watch; then the socket, and all again when that ends.
 async function connect() {
@@ -168,21 +157,26 @@ async function connect() {
     const first = await ask("/api/roost/ui");
     if (again) return connect();
     document.body.classList.toggle("restricted", !first.key);
-    if (first.user && first.user !== me) {
-      me = first.user;
+    const signedIn = first.user && first.user !== me;
+    if (signedIn) me = first.user;
+    if (signedIn || (me && wasAway)) {
       showSaved();
       showCatalog();
       refreshView();
-      if (view === "queries") showHistory();
       showProfile();
     }
+    if (signedIn && view === "queries") showHistory();
+    wasAway = false;
     show(first);
     if (!first.key) return setTimeout(connect, wait); // one's own queries alone are not pushed
     socket = new WebSocket(`${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/api/roost/live?key=${first.key}`);
     socket.onmessage = (event) => show(JSON.parse(event.data));
     await new Promise((ended) => { socket.onclose = ended; });
+    wasAway = !again;
+    if (wasAway) trouble(new Error("reconnecting"));
     wait = again ? 0 : 3000;
   } catch (problem) {
+    wasAway = true;
     trouble(problem);
   }
   setTimeout(connect, wait);

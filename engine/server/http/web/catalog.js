@@ -6,7 +6,10 @@ const qualified = (path) => path.map(quoted).join(".");
 
 function childrenOf(path) {
   const statement = `SHOW ${["CATALOGS", "DATABASES FROM", "TABLES FROM", "COLUMNS FROM"][path.length]} ${qualified(path)}`;
-  if (!listings.has(statement)) listings.set(statement, rowsOf(statement));
+  if (!listings.has(statement)) {
+    listings.set(statement, rowsOf(statement));
+    listings.get(statement).catch(() => listings.delete(statement)); // The next use tries again.
+  }
   return listings.get(statement);
 }
 
@@ -29,6 +32,9 @@ async function namesFor(qualifier, text) {
   return qualifier ? columns : [...columns, ...tables, ...databases, ...catalogs];
 }
 
+// The form that the Database field takes.
+const databaseName = (catalog, db) => catalog === INTERNAL ? db : db ? `${catalog}.${db}` : `catalog ${catalog}`;
+
 function useDatabase(name) {
   $("db").value = name;
   stored("db", name);
@@ -41,7 +47,7 @@ function inspect(statement) {
 
 function actionsOf(path) {
   const bar = element("div", "", "actions"), name = qualified(path), internal = path[0] === INTERNAL;
-  if (path.length === 2) bar.append(action("Use", () => useDatabase(internal ? path[1] : path.join("."))));
+  if (path.length === 2) bar.append(action("Use", () => useDatabase(databaseName(...path))));
   if (path.length === 2 && internal) bar.append(action("Sizes", () => inspect("SELECT table_name, table_type, table_rows, data_length, table_comment " +
     `FROM information_schema.tables WHERE table_schema = ${literal(path[1])}`)));
   if (path.length === 3) bar.append(action("Preview", () => inspect(`SELECT * FROM ${name} LIMIT 100`)), action("DDL", () => inspect(`SHOW CREATE TABLE ${name}`)));
@@ -73,7 +79,7 @@ async function fillBranch(body, path) {
     for (const child of children) body.append(path.length === 3 ? columnNode(child) : branchNode([...path, child[0]]));
     if (!children.length) body.append(element("p", "Empty", "none"));
   } catch (problem) {
-    body.replaceChildren(element("p", problem.message, "why"));
+    body.replaceChildren(element("p", problem.message, "why"), action("Retry", () => fillBranch(body, path)));
   }
 }
 

@@ -1,5 +1,5 @@
 "use strict";
-// Bar and line charts. A series is { name, points: [[x, y]] }, with numeric x in ascending order.
+// Bar and line charts. A series is { name, points: [[x, y, text]] }, with numeric x in ascending order. The text of y is optional.
 const SERIES_MAX = 60, MARKS_MAX = 3000, LABEL_HEIGHT = 14, PLOT = { left: 52, right: 12, top: 10, bottom: 24 };
 const seriesColor = (i) => ["var(--run)", "var(--wait)", "var(--good)", "var(--bad)"][i] ?? `hsl(${(i * 137.5 + 90) % 360} 55% 55%)`;
 const isTime = (value) => /^\d{4}-\d\d(-\d\d( [\d:.]+)?)?$/.test(value);
@@ -66,7 +66,7 @@ function plot(target, kind, series, label, height) {
   series.forEach(({ name, points }, k) => {
     const group = picture.appendChild(shape("g", { class: "series" })), dense = all.length > MARKS_MAX;
     let path = "", connected = false;
-    for (const [at, value] of dense ? decimate(points, x) : points) {
+    for (const [at, value, text] of dense ? decimate(points, x) : points) {
       const left = x(at) - 0.4 * band + k * bar, top = y(value), joined = connected;
       connected = value !== null;
       if (!connected) continue;
@@ -75,7 +75,7 @@ function plot(target, kind, series, label, height) {
       if (dense) continue;
       const mark = bars ? shape("rect", { x: left, y: Math.min(top, y(0)), width: bar, height: Math.abs(top - y(0)) })
         : shape("circle", { cx: x(at), cy: top, r: 3, class: kind === "steps" || xs.length > room / 8 ? "faint" : "" });
-      group.appendChild(mark).append(shape("title", {}, `${clip(name)}, ${clip(label(at))}: ${value}`));
+      group.appendChild(mark).append(shape("title", {}, `${clip(name)}, ${clip(label(at))}: ${text ?? value}`));
     }
     group.prepend(shape("path", { d: path }));
     group.style.color = legend.appendChild(element("span", clip(name))).style.color = seriesColor(k);
@@ -103,6 +103,15 @@ function positionsOf(values, type, kind) {
   return new Map(keys.map((key, i) => [key, scaled ? scale(key) : i]));
 }
 
+// Integers and decimals, which have one scale in a column, are added exactly. A sum of doubles has 15 reliable digits.
+function sumText(values, type) {
+  if (values.length === 1) return String(values[0]);
+  if (/float|double/.test(type)) return String(Number(values.reduce((sum, value) => sum + Number(value), 0).toPrecision(15)));
+  const scale = String(values[0]).split(".")[1]?.length ?? 0, total = values.reduce((sum, value) => sum + BigInt(String(value).replace(".", "")), 0n);
+  const digits = String(total < 0n ? -total : total).padStart(scale + 1, "0");
+  return `${total < 0n ? "-" : ""}${scale ? `${digits.slice(0, -scale)}.${digits.slice(-scale)}` : digits}`;
+}
+
 function chartResult(kind) {
   const { columns, types } = result, rows = result.lines.map(rowOf), axes = result.axes ??= guessAxes(rows, types);
   for (const [axis, none] of [["x", "(row number)"], ["y", "(all numbers)"], ["by", "(none)"]]) {
@@ -122,12 +131,14 @@ function chartResult(kind) {
     const points = new Map();
     rows.forEach((row, n) => {
       if (row[axes.by] !== category) return;
-      const at = positions.get(keys[n]), sum = points.get(at) ?? null;
-      summed ||= points.has(at);
-      points.set(at, row[i] === null ? sum : sum + Number(row[i]));
+      const at = positions.get(keys[n]);
+      if (points.has(at)) summed = true;
+      else points.set(at, []);
+      if (row[i] !== null) points.get(at).push(row[i]);
     });
     const name = axes.by < 0 ? columns[i] : `${category ?? "NULL"}${measures.length > 1 ? `: ${columns[i]}` : ""}`;
-    return { name, points: [...points].sort((a, b) => a[0] - b[0]) };
+    const texts = [...points].map(([at, values]) => [at, values.length ? sumText(values, types[i]) : null]).sort((a, b) => a[0] - b[0]);
+    return { name, points: texts.map(([at, text]) => [at, text && Number(text), text]) };
   }));
   plot($("chart"), kind, series, (at) => labels.get(at), 300);
   if (summed) $("chart").append(note("Rows with the same X value are summed."));

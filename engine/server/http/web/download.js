@@ -28,6 +28,10 @@ function littleEndian(value, size) {
   return out;
 }
 
+const withLength = (data) => [littleEndian(data.length, 4), data];
+// Binary values arrive as 0x and two digits for each byte.
+const fromHex = (text) => Uint8Array.from({ length: text.length / 2 - 1 }, (_, i) => parseInt(text.slice(2 * i + 2, 2 * i + 4), 16));
+
 // Numbers of types and fields are parquet.thrift's (github.com/apache/parquet-format).
 function parquetType(type) {
   const [, precision, scale] = (/^decimal\d*\((\d+), (\d+)/.exec(type) || []).map(Number);
@@ -48,7 +52,8 @@ function parquetType(type) {
   if (/float|double/.test(type)) return { physical: 5, plain: (v) => [new Uint8Array(Float64Array.of(Number(v)).buffer)] };
   if (type === "date") return { physical: 1, converted: 6, plain: (v) => [littleEndian(Date.parse(v) / 86400000, 4)] };
   if (type === "datetime") return { physical: 2, logical: local, plain: (v) => [littleEndian(micros(v), 8)] };
-  return { physical: 6, converted: 0, plain: (v) => [littleEndian(utf8.encode(v).length, 4), utf8.encode(v)] };
+  if (type === "varbinary") return { physical: 6, plain: (v) => withLength(fromHex(v)) };
+  return { physical: 6, converted: 0, plain: (v) => withLength(utf8.encode(v)) };
 }
 
 // Which values are there, as one bit-packed run; then those, plain.
@@ -97,6 +102,6 @@ $("save-parquet").addEventListener("click", () => {
   try {
     save("result.parquet", "application/vnd.apache.parquet", parquet());
   } catch (problem) {
-    report("told", problem.message, true);
+    announce(problem.message, true);
   }
 });

@@ -28,7 +28,7 @@ const editor = CodeMirror($("editor"), {
   value: stored("sql"), mode: "text/x-mysql", theme: "roost", lineNumbers: true, lineWrapping: true, matchBrackets: true,
   screenReaderLabel: "SQL", placeholder: "Ctrl+Enter runs the selection or all statements. Tab accepts a completion.",
   extraKeys: { "Shift-Ctrl-Enter": runStatement, "Shift-Cmd-Enter": runStatement,
-    "Ctrl-Enter": () => runQuery(), "Cmd-Enter": () => runQuery(), "Ctrl-Space": "autocomplete", Esc: () => running?.abort(), Tab: false, "Shift-Tab": false },
+    "Ctrl-Enter": () => runQuery(), "Cmd-Enter": () => runQuery(), "Ctrl-Space": "autocomplete", Esc: stopQuery, Tab: false, "Shift-Tab": false },
   hintOptions: { // Enter always starts a new line
     hint: completions, completeSingle: false,
     customKeys: { Up: "Up", Down: "Down", Tab: "Tab", Esc: "Esc" },
@@ -64,7 +64,7 @@ function runStatement() {
   const found = all.find(({ from, to }) => from <= at && at <= to) ??
     all.findLast(({ to }) => to < at && !text.slice(to, at).includes("\n")) ?? all.find(({ from }) => at < from && !text.slice(at, from).includes("\n"));
   if (found) runQuery(text.slice(found.from, found.to), variables, found.from);
-  else report("told", "There is no statement at the cursor", true);
+  else announce("There is no statement at the cursor", true);
 }
 
 const clearMarks = () => editor.getAllMarks().filter((mark) => mark.className === "failed").forEach((mark) => mark.clear());
@@ -80,6 +80,7 @@ function markError(text, start, position) {
   editor.scrollIntoView(editor.posFromIndex(from));
 }
 
+if (stored("variables")) setVariables(...JSON.parse(stored("variables")));
 $("run-statement").addEventListener("click", runStatement);
 editor.on("changes", clearMarks);
 editor.on("changes", () => stored("sql", editor.getValue()));

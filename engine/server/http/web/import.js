@@ -1,7 +1,7 @@
 "use strict";
 // The import dialog. The FE detects the format, as `roost load` does.
 const IMPORT_MAX = 100 << 20, importFields = $("import-form").elements;
-let upload = null;
+let upload = null, hasFile = false;
 
 // The importer names command-line options; the dialog has a field for each.
 const inOwnTerms = (text) => text.replace(/(?<= )--([a-z-]+)/g, (option, name) =>
@@ -26,8 +26,16 @@ function showImport(text = "", [names, ...rows] = []) {
   $("import-rows").replaceChildren(table);
 }
 
+// The settings belong to one file.
+function forgetFile() {
+  for (const field of [importFields.replace, ...$("import-options").querySelectorAll("[name]")]) field.value = "";
+  offerSheets([]);
+  hasFile = false;
+}
+
 function finishImport(parameters, { status, response }) {
   upload = null;
+  $("import-settings").inert = false;
   put("import-close", "Close");
   showImport(response?.report, response?.preview);
   if (response?.sheets) offerSheets(response.sheets);
@@ -40,9 +48,8 @@ function finishImport(parameters, { status, response }) {
   }
   if (parameters.get("dry-run") === "true") return report("import-status", "Nothing has been loaded yet.");
   report("import-status", `Loaded ${many(response.rows, "row", "rows")}.`);
-  $("import-file").value = importFields.replace.value = "";
-  offerSheets([]);
-  for (const option of $("import-options").querySelectorAll("[name]")) option.value = ""; // the next file may have another format
+  $("import-file").value = "";
+  forgetFile();
   useDatabase(parameters.get("db"));
   showCatalog();
   inspect(`SELECT * FROM ${quoted(parameters.get("table"))} LIMIT 100`);
@@ -61,6 +68,7 @@ $("import-form").addEventListener("submit", (event) => {
   upload.open("PUT", `/api/roost/import?${String(parameters).replaceAll("+", "%20")}`);
   for (const header of Object.entries(credentials())) upload.setRequestHeader(...header);
   upload.send(file);
+  $("import-settings").inert = true;
   report("import-status", "Uploading");
   put("import-close", "Cancel");
 });
@@ -68,12 +76,19 @@ $("import-form").addEventListener("submit", (event) => {
 $("import-file").addEventListener("change", ({ target }) => {
   showImport();
   report("import-status", "Preview shows the first rows without loading them.");
-  offerSheets([]);
+  if (hasFile) forgetFile(); // Settings that were made before any file was chosen are meant for this one.
+  hasFile = target.files.length > 0;
   importFields.table.value = target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
 });
 $("import-open").addEventListener("click", () => {
   if (!me) return signIn();
-  importFields.db.value = $("db").value;
+  if (!upload) {
+    $("import-form").reset();
+    forgetFile();
+    showImport();
+    report("import-status", "");
+    importFields.db.value = $("db").value;
+  }
   $("import").showModal();
 });
 $("import-close").addEventListener("click", () => upload ? upload.abort() : $("import").close());

@@ -1,18 +1,23 @@
 "use strict";
 // The login page. The session's token stays in this tab and is sent as a header, so other sites cannot use it.
-let authorization = sessionStorage.getItem("authorization");
+const SESSION_ENDED = "Your session has ended: it expired, or your password was changed. Sign in again.", RUN_GRACE_MS = 3000;
+let authorization = sessionStorage.getItem("authorization"), leaving = false;
 
 const credentials = () => ({ "X-Requested-With": "Roost", ...(authorization && { Authorization: authorization }) });
 
-function signIn(message = "") {
+function signIn(notice = "") {
   if ($("sign-in").open) return;
-  report("sign-in-status", message, true);
+  report("sign-in-status", notice);
   $("sign-in").showModal();
 }
 
 // The reload removes the user's results from the page. The draft, the fields and the address would outlast it.
-function forgetSession() {
+// The login page then shows the notice.
+function forgetSession(notice) {
+  if (leaving) return;
+  leaving = true;
   sessionStorage.clear();
+  if (notice) sessionStorage.setItem("notice", notice);
   for (const field of document.querySelectorAll("input, textarea")) field.value = "";
   history.replaceState(null, "", location.pathname);
   location.reload();
@@ -20,9 +25,12 @@ function forgetSession() {
 
 async function request(path, { headers, ...options } = {}) {
   const sent = authorization;
-  const answer = await fetch(path, { cache: "no-store", ...options, headers: { ...headers, ...credentials() } });
+  const answer = await fetch(path, { cache: "no-store", ...options, headers: { ...headers, ...credentials() } }).catch((problem) => {
+    throw problem instanceof TypeError ? new Error("Could not reach the FE") : problem;
+  });
   if (answer.status === 401 && sent === authorization) {
-    if (sent) forgetSession();
+    // A run that has changed the password is about to report that.
+    if (sent) setTimeout(forgetSession, running ? RUN_GRACE_MS : 0, SESSION_ENDED);
     else signIn();
   }
   if (!answer.ok) throw await failure(answer);
@@ -37,6 +45,7 @@ $("sign-in-form").addEventListener("submit", async (event) => {
     const answer = await fetch("/api/roost/session", { method: "POST", headers: { ...credentials(), Authorization: basic } });
     if (answer.status === 503) { // no leader can store a session, which is when the cluster's state matters most
       authorization = basic;
+      window.addEventListener("pagehide", () => sessionStorage.clear()); // This login ends with the page, and so must its draft.
     } else {
       if (!answer.ok) throw await failure(answer);
       authorization = `Bearer ${(await answer.json()).token}`;
@@ -52,3 +61,5 @@ $("sign-in-form").addEventListener("submit", async (event) => {
 
 $("login").addEventListener("click", () => signIn());
 $("logout").addEventListener("click", () => request("/api/roost/session", { method: "DELETE" }).catch(trouble).finally(forgetSession));
+if (sessionStorage.getItem("notice")) signIn(sessionStorage.getItem("notice"));
+sessionStorage.removeItem("notice");

@@ -108,8 +108,9 @@ function drawOperators(operators) {
   $("operators").setAttribute("height", operators.length && (operators.length + 0.5) * ROW.height);
 }
 
-function tell(stage) {
-  drawOperators(stage.operators || []);
+function showStage(stage) {
+  drawOperators(stage?.operators || []);
+  if (!stage) return showFacts("stage", {});
   const facts = {
     Stage: `${chosen}: ${stage.name}`, Why: stage.reason || "–", Reads: plainInputs(stage.inputs) || "–",
     "Bytes in and out": stage.bytes === undefined ? "–" : `${bytes(stage.input_bytes)}, ${bytes(stage.bytes)}`,
@@ -124,22 +125,44 @@ function tell(stage) {
 
 const showFacts = (id, facts) => $(id).replaceChildren(...Object.entries(facts).flatMap(([name, value]) => [element("dt", name), element("dd", value)]));
 
+let watched = ""; // the ID of the query whose profile is shown
 let chosen = null; // the number of a stage
+let editable = null; // that query's { text, database, truncated }, if the profile has its statement
+let profileTimer = 0;
+
+function clearProfile() {
+  clearTimeout(profileTimer);
+  chosen = editable = null;
+  for (const part of ["sql", "cause", "about", "status"]) put(`profile-${part}`, "");
+  put("profile-id", watched ?? "");
+  $("plan").replaceChildren();
+  $("plan").parentNode.hidden = true;
+  showStage();
+}
+
+// A profile counts a phase when it has ended, so the current one has the remaining time.
+function phasesText(p) {
+  const phases = [["planning", "Planning", p.plan_ms], ["waiting", "Queued", p.queue_ms], ["running", "Running", p.run_ms], ["sending", "Sending", p.send_ms]];
+  const rest = Math.max(0, phases.reduce((left, [, , ms]) => left - ms, p.total_ms));
+  return phases.map(([name, state, ms]) => `${name} ${span((ms + (state === p.state ? rest : 0)) / 1000)}`).join(", ");
+}
 
 function drawProfile(p) {
   const stages = p.stages, places = place(stages), slowest = Math.max(0, ...stages.map((s) => s.wall_ms || 0));
   const picture = $("plan");
   const width = Math.max(0, ...places.map((at) => at.x)) + BOX.width + 8;
   const height = Math.max(0, ...places.map((at) => at.y)) + BOX.height + 8;
-  picture.parentNode.hidden = false;
+  picture.parentNode.hidden = !stages.length;
   picture.setAttribute("viewBox", `0 0 ${width} ${height}`);
   picture.setAttribute("width", width);
   picture.setAttribute("height", height);
   put("profile-id", p.query_id);
+  // The profile of a write has only its query. A control character follows the name of an external catalog.
+  const [db, catalog = INTERNAL] = p.db.split("\x02").reverse();
+  editable = p.into ? null : { text: p.sql, database: databaseName(catalog, db), truncated: p.sql_truncated };
   put("profile-sql", `${p.into ? `INSERT INTO ${p.into} ` : ""}${p.sql}`);
   put("profile-cause", p.cause ? `Likely cause: ${p.cause}` : "");
-  const phases = [["planning", p.plan_ms], ["waiting", p.queue_ms], ["running", p.run_ms], ["sending", p.send_ms]];
-  put("profile-about", [`${p.state} after ${span(p.total_ms / 1000)}: ${phases.map(([name, ms]) => `${name} ${span(ms / 1000)}`).join(", ")}`,
+  put("profile-about", [`${p.state} after ${span(p.total_ms / 1000)}: ${phasesText(p)}`,
     p.cost && `$${p.cost.money.total.toFixed(7)} for ${p.cost.node_seconds.toFixed(2)} node seconds and ${p.cost.gets + p.cost.puts} requests`,
     p.wait_reason && `Wait: ${waitText(p.wait_reason)}`, p.cache && `Used the ${p.cache} cache`,
     p.error, p.fallback && `Fallback planner: ${p.fallback}`].filter(Boolean).join(" · "));
@@ -147,10 +170,43 @@ function drawProfile(p) {
     arrow(places[link.stage], places[i], stages[link.stage], link.flow === "whole" && stage.tasks === 1 ? "gather" : link.flow)));
   picture.replaceChildren(...arrows, ...stages.map((stage, i) => box(places[i], stage, i, slowest, () => {
     chosen = i;
-    tell(stage);
+    showStage(stage);
   })));
   if (chosen === null || !stages[chosen])
     chosen = stages.length ? stages.findIndex((s) => (s.wall_ms || 0) === slowest) : null;
-  if (chosen !== null) tell(stages[chosen]);
+  showStage(stages[chosen]);
+}
+
+async function showProfile() {
+  const id = watched;
+  if (!id) return;
+  try {
+    const profile = await ask(`/api/roost/profile?query_id=${encodeURIComponent(id)}`);
+    if (watched !== id) return;
+    drawProfile(profile);
+    clearTimeout(profileTimer);
+    if (!["Finished", "Error"].includes(profile.state)) profileTimer = setTimeout(showProfile, 1000);
+  } catch (problem) {
+    if (watched !== id) return;
+    clearProfile();
+    put("profile-about", `There is no profile to show: ${problem.message}`);
+    if (me) showRecord(id).catch(trouble);
+  }
   $("profile").hidden = false;
+}
+
+// A statement without its end can still be valid, as a DELETE without its WHERE is.
+async function editProfiled() {
+  const id = watched;
+  try {
+    const statement = editable ?? await recordOf(id);
+    if (watched !== id) return;
+    if (!statement) throw new Error("the query history does not have it");
+    if (statement.truncated) throw new Error("only its beginning was recorded");
+    addStatement(statement.text);
+    if (statement.database) useDatabase(statement.database);
+    location.hash = "/query";
+  } catch (problem) {
+    report("profile-status", `Cannot open the statement: ${problem.message}`, true);
+  }
 }

@@ -1,6 +1,16 @@
 "use strict";
 // The Queries view: the cluster's queue, and information_schema.query_history.
 const HISTORY = "information_schema.query_history", TYPING_MS = 300;
+const RECORDED_BYTES = 16 * 1024 - 3; // The history cuts a statement at a character between this and 16 KiB.
+// The history has an error's code, but not its message.
+const OUTCOMES = {
+  0: "finished", 1317: "killed", 3024: "timed out", 1007: "database exists", 1044: "access denied", 1045: "access denied", 1046: "no database selected",
+  1049: "unknown database", 1050: "table exists", 1051: "unknown table", 1052: "ambiguous column", 1054: "unknown column", 1060: "duplicate column",
+  1062: "duplicate key", 1064: "invalid statement", 1094: "unknown query", 1136: "wrong column count", 1142: "access denied", 1146: "unknown table",
+  1193: "unknown variable", 1205: "lock wait timed out", 1213: "write conflict", 1227: "access denied", 1231: "invalid setting", 1235: "not supported",
+  1242: "subquery has several rows", 1264: "value out of range", 1292: "invalid value", 1356: "invalid view", 1364: "missing value",
+  1412: "snapshot unavailable", 1792: "read-only transaction", 5203: "access denied", 5905: "no BE or CN alive",
+};
 const queueRows = new Map(); // Rows are updated in place, so a selection or a click survives an update.
 let historyOrder = { column: "ended", descending: true }, historyRequest = null, typing = 0;
 
@@ -16,6 +26,7 @@ const progressText = (q) => `${q.done} of ${q.tasks} tasks done` +
 function confirmKill(q) {
   put("kill-title", `Kill this query of ${q.user}?`);
   put("kill-sql", q.sql);
+  put("kill-error", "");
   $("kill-run").onclick = async () => put("kill-error", await sql(`KILL QUERY ${literal(q.id)}`).then(() => "", (problem) => problem.message));
   $("kill").showModal();
 }
@@ -33,7 +44,7 @@ function queueRow(q) {
   cell(row, q.user ?? "–");
   statementCell(row, q.sql ?? "–");
   cell(row, "").append(Object.assign(element("button", "Kill"), { title: `Kill ${q.id}`, hidden: !("sql" in q), onclick: () => confirmKill(q) }));
-  return row;
+  return labelled(row, ["", "", "", "Age", "Slots", "Group", "User"]);
 }
 
 function updatedQueueRow(q) {
@@ -56,7 +67,7 @@ const textCell = (row, text) => cell(row, text || "–");
 const timeCell = (row, time) => cell(row, time.slice(0, 19));
 const durationCell = (row, ms) => cell(row, Number(ms) ? span(Number(ms) / 1000) : "–", "num");
 const countCell = (row, n) => cell(row, count(n), "num");
-const stateCell = (row, code) => pill(row, { 0: "finished", 1317: "killed", 3024: "timed out" }[code] ?? `error ${code}`, code ? "bad" : "good");
+const stateCell = (row, code) => Object.assign(pill(row, OUTCOMES[code] ?? `failed (error ${code})`, code ? "bad" : "good"), { title: code ? `Error ${code}` : "" });
 
 // Each column has its heading, its SQL for a statement and for a group, and the function that shows it.
 const HISTORY_COLUMNS = {
@@ -125,14 +136,23 @@ async function showHistory() {
   }
 }
 
+async function recordOf(id) {
+  const [row] = await rowsOf("SELECT stmt_comment, stmt, `catalog`, db, fe, client, tables_read, return_rows, scan_bytes, mem_bytes, spill_bytes " +
+    `FROM ${HISTORY} WHERE query_id = ${literal(id)} LIMIT 1`);
+  if (!row) return null;
+  const [comment, statement, catalog, db, FE, Client, tables, rows, scanned, memory, spill] = row;
+  return {
+    text: [comment, statement].filter(Boolean).join("\n"), database: databaseName(catalog, db), truncated: utf8.encode(statement).length >= RECORDED_BYTES,
+    facts: { FE, Client, Reads: tables || "–", Rows: count(rows), "Bytes in": bytes(scanned), "Peak memory, spill": `${bytes(memory)}, ${bytes(spill)}` },
+  };
+}
+
 // A record outlasts its profile.
 async function showRecord(id) {
-  const [record] = await rowsOf("SELECT concat_ws('\n', nullif(stmt_comment, ''), stmt), fe, client, tables_read, return_rows, scan_bytes, mem_bytes, spill_bytes " +
-    `FROM ${HISTORY} WHERE query_id = ${literal(id)} LIMIT 1`);
+  const record = await recordOf(id);
   if (!record || watched !== id) return;
-  const [text, FE, Client, tables, rows, scanned, memory, spill] = record;
-  put("profile-sql", text);
-  showFacts("stage", { FE, Client, Reads: tables || "–", Rows: count(rows), "Bytes in": bytes(scanned), "Peak memory, spill": `${bytes(memory)}, ${bytes(spill)}` });
+  put("profile-sql", record.text);
+  showFacts("stage", record.facts);
 }
 
 $("queue-filter").addEventListener("input", showQueue);

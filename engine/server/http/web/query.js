@@ -1,8 +1,9 @@
 "use strict";
 // Runs statements over the HTTP SQL API, as the user who signed in, and shows their results.
 const PAGE = 200, CELL = 2000; // rows per page, characters per cell; charts and downloads have everything
+const TICK_MS = 500, CANCEL_MS = 10000;
 const NOTHING = { columns: [], types: [], lines: [] };
-let results = [], result = NOTHING, running = null, first = 0, variables = {};
+let results = [], result = NOTHING, running = null, first = 0, variables = {}, userVariables = {};
 
 // Rows stay lines of text until they are needed. Integers that a double cannot hold become BigInt.
 function rowOf(line) {
@@ -15,10 +16,12 @@ const isNumber = (type) => /int|float|double|decimal/.test(type);
 const quoted = (name) => `\`${name.replaceAll("`", "``")}\``;
 const literal = (text) => `'${text.replace(/['\\]/g, "$&$&")}'`;
 
+const postSql = (body, signal) => request("/api/v1/catalogs/default_catalog/sql",
+  { method: "POST", signal, headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+
 // Returns one result per statement, and the session's state after the last.
-async function runScript(query, database, sessionVariables, signal) {
-  const body = JSON.stringify({ query, database, sessionVariables, script: true, truncate: true });
-  const answer = await request("/api/v1/catalogs/default_catalog/sql", { method: "POST", signal, headers: { "Content-Type": "application/json" }, body });
+async function runScript(fields, signal) {
+  const answer = await postSql({ ...fields, script: true, truncate: true, hexBinary: true }, signal);
   const script = { results: [] };
   let current = NOTHING;
   for (const line of (await answer.text()).trimEnd().split("\n")) {
@@ -38,7 +41,7 @@ async function runScript(query, database, sessionVariables, signal) {
 
 // The UI's own statements leave no profile, and their comment lets the Queries view omit them.
 const OWN_COMMENT = "/* Roost web UI */", OWN_VARIABLES = { big_query_profile_threshold: "0", enable_profile: false, sql_dialect: "StarRocks" };
-const sql = async (query, signal) => (await runScript(`${OWN_COMMENT} ${query}`, "", OWN_VARIABLES, signal)).results[0];
+const sql = async (query, signal) => (await runScript({ query: `${OWN_COMMENT} ${query}`, sessionVariables: OWN_VARIABLES }, signal)).results[0];
 const rowsOf = async (query) => (await sql(query)).lines.map(rowOf);
 
 const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;
@@ -92,9 +95,10 @@ function showResult(from = 0) {
   if (kind !== "table") chartResult(kind);
 }
 
-function setResults(list) {
+function setResults(list, discarded = []) {
   const warnings = list.flatMap((one, i) => (one.warnings ?? []).map(({ code, message }) =>
     `${list.length > 1 ? `Statement ${i + 1}: ` : ""}Warning ${code}: ${message}`));
+  if (discarded.length) warnings.push(`Ended with this run: ${discarded.join(", ")}. Run the statements that need them together.`);
   Object.assign($("warnings"), { textContent: warnings.join("\n"), hidden: !warnings.length });
   results = list.filter((one) => one.columns.length);
   result = results.at(-1) ?? NOTHING;
@@ -103,45 +107,77 @@ function setResults(list) {
   showResult();
 }
 
-function setVariables({ enable_profile: _, ...others }) {
-  variables = others;
-  put("variables", Object.entries(variables).map(([name, value]) => `${name} = ${value}`).join(", "));
-  $("session").hidden = !Object.keys(variables).length;
+function setVariables({ enable_profile: _, ...system }, user) {
+  variables = system;
+  userVariables = user;
+  stored("variables", JSON.stringify([system, user]));
+  put("variables", [...Object.entries(system).map(([name, value]) => `${name} = ${value}`),
+    ...Object.entries(user).map(([name, value]) => `@${name} = ${clip(value)}`)].join(", "));
+  $("session").hidden = !$("variables").textContent;
 }
 
-function showProgress(text, from) {
-  const mine = latest.queries.filter((q) => q.sql && q.user === me && text.includes(q.sql.split("... */\n").pop())).sort((a, b) => a.age_ms - b.age_ms)[0];
-  put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span((performance.now() - from) / 1000)}` +
-    (mine?.tasks ? `, ${progressText(mine)}` : ""));
+function showProgress({ text, from }) {
+  const elapsed = performance.now() - from;
+  const mine = latest.queries.filter((q) => q.sql && q.user === me && q.age_ms <= elapsed && text.includes(q.sql.split("... */\n").pop()))
+    .sort((a, b) => a.age_ms - b.age_ms)[0];
+  put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span(elapsed / 1000)}` + (mine?.tasks ? `, ${progressText(mine)}` : ""));
 }
 
+// The run's own response reports what was stored, so its request stays open unless the FE cannot be reached.
+// The ticker repeats the cancellation, which can arrive before the run.
+async function stopQuery() {
+  const run = running;
+  if (!run || run.cancelling) return;
+  run.stopped = run.cancelling = true;
+  put("told", "Stopping");
+  await postSql({ cancel: run.id }, AbortSignal.timeout(CANCEL_MS)).catch(() => run.connection.abort());
+  run.cancelling = false;
+}
+
+// COMMIT affects no rows, so a script's last count is no total.
 function summary(list) {
-  const last = list.at(-1) ?? NOTHING;
-  const outcome = last.columns.length ? many(last.total ?? last.lines.length, "row", "rows") : `OK, ${many(last.affectedRows ?? 0, "row", "rows")} affected`;
-  return list.length > 1 ? `${list.length} statements; ${outcome}` : outcome;
+  const last = list.at(-1) ?? NOTHING, affected = `${many(last.affectedRows ?? 0, "row", "rows")} affected`;
+  const rows = last.columns.length ? many(last.total ?? last.lines.length, "row", "rows") : null;
+  if (list.length < 2) return rows ?? `OK, ${affected}`;
+  return `${list.length} statements; ${rows ?? (last.affectedRows ? `OK, ${affected} by the last` : "OK")}`;
+}
+
+function failureText({ status, body, message }, { stopped }) {
+  if (body?.status === "FAILED" || status < 500) return stopped ? `Stopped. ${message}` : message;
+  return `${status ? message : "The connection to the FE was lost"}. It is unknown which statements have run; check the data before you repeat a write.`;
+}
+
+function carryOver(session, failed) {
+  if (session.credentialsChanged)
+    return forgetSession(`Your password was changed${failed ? ", but the script then failed" : ""}. Sign in with the new password.`);
+  setVariables(session.variables, session.userVariables ?? {});
+  useDatabase(session.database);
+  showCatalog();
 }
 
 async function runQuery(text = editor.getSelection() || editor.getValue(), settings = variables,
   start = editor.somethingSelected() ? editor.indexFromPos(editor.getCursor("from")) : 0) {
   if (running || !text.trim()) return;
-  const from = performance.now(), ticker = setInterval(showProgress, 500, text, from);
-  running = new AbortController();
+  const run = running = { text, id: crypto.getRandomValues(new Uint32Array(4)).join("-"), from: performance.now(), connection: new AbortController() };
+  const ticker = setInterval(() => run.stopped ? stopQuery() : showProgress(run), TICK_MS);
   $("stop").hidden = false;
   clearMarks();
-  report("told", "Running");
+  setResults([]);
+  announce("Running");
   try {
-    const script = await runScript(text, $("db").value.trim(), { enable_profile: true, ...settings }, running.signal);
-    setResults(script.results);
-    if (settings === variables) setVariables(script.session.variables);
-    report("told", `${summary(script.results)} in ${span((performance.now() - from) / 1000)}`);
-    if (script.results.length > results.length) {
-      useDatabase(script.session.database);
-      showCatalog();
-    }
+    const script = await runScript({ query: text, runId: run.id, database: $("db").value.trim(), userVariables,
+      sessionVariables: { enable_profile: true, ...settings } }, run.connection.signal);
+    setResults(script.results, script.session.discarded);
+    report("told", `${run.stopped ? "Finished before it could be stopped: " : ""}${summary(script.results)} in ${span((performance.now() - run.from) / 1000)}`);
+    if (script.results.length > results.length) carryOver(script.session); // Queries alone change nothing.
   } catch (problem) {
-    setResults([]);
-    if (problem.position) markError(text, start, problem.position);
-    report("told", problem.name === "AbortError" ? "Cancelled" : problem.message, true);
+    const { position, session } = problem.body ?? {};
+    if (position && !run.stopped) markError(text, start, position);
+    if (session && position?.statement !== 1) {
+      setResults([], session.discarded);
+      carryOver(session, true);
+    }
+    announce(failureText(problem, run), true);
   }
   clearInterval(ticker);
   running = null;
@@ -149,8 +185,8 @@ async function runQuery(text = editor.getSelection() || editor.getValue(), setti
 }
 
 $("run").addEventListener("click", () => runQuery());
-$("stop").addEventListener("click", () => running?.abort());
-$("reset").addEventListener("click", () => setVariables({}));
+$("stop").addEventListener("click", stopQuery);
+$("reset").addEventListener("click", () => setVariables({}, {}));
 $("view").addEventListener("change", () => showResult(first));
 $("results").addEventListener("change", () => { result = results[$("results").value]; showResult(); });
 $("before").addEventListener("click", () => showResult(first - PAGE));

@@ -1,0 +1,308 @@
+"""The web UI reports what was stored, and its state ends with its user, file or query. ROOST_PICTURES: where to save screenshots."""
+import concurrent.futures
+import contextlib
+import json
+
+import duckdb
+import pymysql
+import pytest
+import requests
+from engine_fixture import PATIENCE
+from faults_fixture import Faulty
+from workbench_fixture import Page
+
+pytestmark = pytest.mark.long("clients")
+
+ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1, s3=False) as e:
+        for statement in "CREATE DATABASE d", "CREATE DATABASE other", "CREATE USER ann IDENTIFIED BY 'plum'":
+            e.sql(statement)
+        yield e
+
+
+@pytest.fixture(scope="module")
+def browser(engine):
+    with Page(credentials=("root", "")) as p:
+        p.call("Emulation.setScrollbarsHidden", hidden=True)
+        p.sign_in(engine)
+        yield p
+
+
+@pytest.fixture
+def page(engine, browser):
+    for statement in "DROP TABLE IF EXISTS d.t FORCE", "CREATE TABLE d.t (k INT)":
+        engine.sql(statement)
+    browser.resize(1280)
+    browser.run("location.hash = ''; useDatabase('d'); editor.setValue(''); $('reset').click()")
+    reload(browser)
+    browser.problems.clear()
+    yield browser
+    assert [problem for problem in browser.problems if not isinstance(problem, str)] == [], "no script throws"
+
+
+def reload(page):
+    page.run("window.stale = true; location.reload()")
+    page.wait("!window.stale && document.readyState === 'complete' && me !== ''")
+
+
+def stored(engine):
+    return sorted(k for k, in engine.sql("SELECT k FROM d.t"))
+
+
+def call(engine, method, path, body=None, user=("root", "")):
+    return requests.request(method, f"http://127.0.0.1:{engine.http_port}/api/{path}", json=body, auth=user, timeout=PATIENCE)
+
+
+def choose_file(page, path, table):
+    page.select_file(path)
+    page.run(f"importFields.table.value = '{table}'")
+
+
+def download(page, button, path):
+    page.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(path.parent))
+    page.click("button", button)
+    page.until(path.name, lambda: page.run("true") and path.exists() and path.stat().st_size)
+    return path
+
+
+@contextlib.contextmanager
+def endless_queries(engine, n):
+    """Yields their IDs, in the order of arrival."""
+    ids = []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            for i in range(n):
+                pool.submit(engine.sql, f"{ENDLESS} + {i}")
+                ids.extend(engine.wait("it is queued", lambda: {row[0] for row in engine.sql("SHOW RUNNING QUERIES")} - set(ids)))
+            yield ids
+        finally:
+            for query in reversed(ids):
+                engine.sql(f"KILL QUERY '{query}'")
+
+
+@pytest.mark.parametrize("closes", [False, True])
+def test_import_settings_end_with_their_file(engine, page, tmp_path, closes):
+    engine.sql("INSERT INTO d.t VALUES (1)")
+    for name in "a.csv", "b.csv":
+        (tmp_path / name).write_text("k\n20\n45\n")
+    page.click("button", "Import file")
+    choose_file(page, tmp_path / "a.csv", "t")
+    page.run("importFields.replace.value = 'true'; importFields.omit.value = '2'")
+    if closes:
+        page.click("#import button", "Close")
+        page.click("button", "Import file")
+    choose_file(page, tmp_path / "b.csv", "t")
+    page.click("button", "Import")
+    page.shows("import-status", "Loaded")
+    assert stored(engine) == [1, 20, 45]
+
+
+def test_preview_knows_the_existing_table(engine, page, tmp_path):
+    (tmp_path / "a.csv").write_text("k\n20\n")
+    page.click("button", "Import file")
+    page.run("importFields.replace.value = 'true'")
+    choose_file(page, tmp_path / "a.csv", "t")
+    page.click("#import button", "Preview")
+    page.shows("import-report", "Replacing the rows of the existing table")
+    assert "CREATE TABLE" not in page.text("import-report") and stored(engine) == []
+
+
+@pytest.mark.parametrize("script,words,rows", [
+    ("INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2); SELECT missing; COMMIT", "from statement 3 on were not stored", [1]),
+    ("BEGIN; INSERT INTO t VALUES (1); COMMIT; SELECT missing", "the earlier ones have run", [1]),
+    ("BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (2); CREATE TABLE t (k INT)", "the earlier ones have run", [1, 2]),
+    ("BEGIN; INSERT INTO t VALUES (1); COMMIT", "3 statements; OK in", [1]),
+])
+def test_the_status_line_after_a_transaction(engine, page, script, words, rows):
+    page.ask(script, words)
+    assert stored(engine) == rows
+
+
+def test_the_status_line_after_stop(engine, page):
+    page.ask(f"INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2); {ENDLESS}; COMMIT", "Running")
+    engine.wait("the last query", lambda: "range(" in str(call(engine, "GET", "roost/ui").json()["queries"]))
+    call(engine, "POST", "v1/catalogs/default_catalog/sql", {"cancel": page.run("running.id")}, user=("ann", "plum"))
+    page.run("put('told', '')")
+    page.shows("told", "tasks done")
+    page.click("button", "Stop")
+    page.shows("told", "Stopped. Statement 4 failed and its transaction was rolled back, so the writes from statement 3 on were not stored")
+    assert stored(engine) == [1]
+
+
+def test_a_saved_query_is_not_overwritten_without_a_question(engine, page):
+    def save(text, outcome, answer):
+        page.run(f"editor.setValue('{text}'); $('saved-name').value = 'close'; put('told', '');"
+                 f"window.asked = 0; window.confirm = () => (asked++, {json.dumps(answer)})")
+        page.click("button", "Save")
+        page.shows("told", outcome)
+        return page.run("asked"), [one["sql"] for one in call(engine, "GET", "roost/saved").json()["queries"]]
+
+    call(engine, "PUT", "roost/saved", {"name": "close", "sql": "SELECT 1"})
+    assert save("SELECT 2", "already exists", answer=False) == (1, ["SELECT 1"])
+    assert save("SELECT 2", "Saved", answer=True) == (1, ["SELECT 2"])
+    assert save("SELECT 3", "Saved", answer=False) == (0, ["SELECT 3"])
+    call(engine, "PUT", "roost/saved", {"name": "close", "sql": "SELECT 4"})
+    assert save("SELECT 5", "another tab", answer=False) == (1, ["SELECT 4"])
+
+
+def test_user_variables_carry_over_and_other_state_ends_with_a_message(engine, page):
+    page.ask(r"SET @Rate = -1.50, @name = 'O''Neil \\ é', @list = ['a', NULL], @f = 1e-3", "OK")
+    page.ask("SET @later = 7; SELECT missing", "Statement 2 failed")
+    reload(page)
+    page.ask("SELECT @Rate, @name, @list[1], @f, @later", "1 row")
+    assert page.texts("#rows td") == ["-1.50", "O'Neil \\ é", "a", "0.001", "7"]
+    page.ask("CREATE TEMPORARY TABLE scratch (k INT); SET @long = repeat('x', 40000)", "OK")
+    page.shows("warnings", "Ended with this run: temporary tables, @long")
+    page.pictures("variables")
+    page.click("button", "Reset")
+    page.ask("SELECT @later", "1 row")
+    assert page.text("rows") == "NULL"
+    request = {"query": "SELECT @x", "userVariables": {"x": "(SELECT max(k) FROM d.t)"}}
+    assert "SQL literal" in call(engine, "POST", "v1/catalogs/default_catalog/sql", request).json()["msg"]
+
+
+def test_downloads_keep_binary_values(page, tmp_path):
+    page.ask("SELECT unhex(h) AS b FROM (VALUES (1, 'FF00C3'), (2, ''), (3, NULL)) v(k, h) ORDER BY k", "3 rows")
+    assert download(page, "Download CSV", tmp_path / "result.csv").read_text("utf-8-sig").splitlines() == ["b", "0xFF00C3", "0x", ""]
+    path = download(page, "Download Parquet", tmp_path / "result.parquet")
+    assert duckdb.execute("FROM read_parquet(?)", [str(path)]).fetchall() == [(b"\xff\x00\xc3",), (b"",), (None,)]
+
+
+def test_the_parquet_download_can_be_imported(engine, page, tmp_path):
+    query = ("SELECT range AS k, CAST(range / 4 AS DECIMAL(20, 2)) AS d, concat('ü', range) AS s, unhex('FF00') AS b, "
+             "CAST('2024-02-29' AS DATE) AS day, CAST('2024-02-29 01:02:03.04' AS DATETIME) AS ts FROM range(3) ORDER BY 1")
+    page.ask(query, "3 rows")
+    path = download(page, "Download Parquet", tmp_path / "result.parquet")
+    page.click("button", "Import file")
+    choose_file(page, path, "again")
+    page.click("button", "Import")
+    page.shows("import-status", "Loaded 3 rows")
+    assert engine.sql("SELECT * FROM d.again ORDER BY k") == engine.sql(query)
+
+
+def test_a_waiting_query_has_its_own_profile_and_can_be_killed_on_a_phone(engine, page):
+    page.ask("SELECT sum(range) FROM range(100000)", "1 row")
+    page.click("a", "Profile")
+    page.shows("stage", "Peak memory")
+    engine.sql("SET GLOBAL query_queue_concurrency_limit = 1")
+    try:
+        with endless_queries(engine, 2) as (_, waiting):
+            page.run(f"location.hash = '/queries/{waiting}'")
+            page.shows("profile-about", "Queued")
+            assert page.text("stage") + page.text("operators") == "" and "waiting 0 ms" not in page.text("profile-about")
+            page.shows("running-queries", "waiting")
+            page.pictures("waiting")
+            page.resize(390)
+            assert page.is_within_width("#running-queries button:not([hidden])")
+    finally:
+        engine.sql("SET GLOBAL query_queue_concurrency_limit = 0")
+
+
+def test_failed_loads_have_a_table_a_filter_and_pages(engine, page):
+    engine.stream_load("d", "t", b"not a number\n", label="refused", strict_mode="true")
+    with engine.connect() as link:
+        for _ in range(51):
+            link.query("INSERT INTO d.t VALUES (1)")
+    page.go("loads")
+    page.shows("loads-page", "1 to 50")
+    assert "refused" not in page.text("load-list")
+    page.click("#loads-view button", "Next")
+    page.shows("load-list", "refused")
+    page.choose("loads-state", "CANCELLED")
+    page.choose("loads-text", "D.t")
+    page.until("only the failure", lambda: page.texts("#load-list td:first-child") == ["d.t"])
+    page.pictures("failed-loads")
+    page.resize(390)
+    assert page.is_within_width("#load-list td.why")
+
+
+def test_open_in_editor_has_the_database_and_the_whole_statement(page):
+    def open_profile_of(text, outcome):
+        page.go("query")
+        page.choose("db", "d")
+        page.ask(text, outcome)
+        page.choose("db", "other")
+        page.run("editor.setValue('')")
+        page.go("queries")
+        page.shows("ended", text[:20])
+        page.run(f"[...document.querySelectorAll('#ended tr')].find((row) => row.textContent.includes({json.dumps(text[:20])}))"
+                 ".querySelector('a').click()")
+        page.wait("!$('profile').hidden")
+        page.click("button", "Open in editor")
+
+    long = "SELECT count(*) AS {} FROM t WHERE concat(k, '{}') = 'end'"
+    for text, outcome in (long.format("a", "x" * 20000), "1 row"), ("INSERT OVERWRITE t (k) SELECT 5 FROM range(1)", "OK"):
+        open_profile_of(text, outcome)
+        page.wait("!$('query-view').hidden")
+        assert page.run("[editor.getValue(), $('db').value]") == [f"{text};", "d"]
+    for text, outcome in (long.format("b", "x" * 300000), "1 row"), (f"INSERT INTO t SELECT length('{'x' * 20000}') FROM range(1)", "OK"):
+        open_profile_of(text, outcome)
+        page.shows("profile-status", "only its beginning")
+        assert page.run("editor.getValue()") == ""
+
+
+def test_tooltips_are_exact_and_errors_have_words(page):
+    page.choose("view", "bars")
+    page.ask("SELECT 'a', CAST(x AS DECIMAL(9, 2)) AS d, CAST(x AS DOUBLE) AS f FROM (VALUES (-0.1), (-0.2)) v(x)", "2 rows")
+    page.choose("chart-x", "0")
+    page.choose("chart-by", "-1")
+    page.choose("chart-y", "-1")
+    assert page.texts("#chart title") == ["d, a: -0.30", "f, a: -0.3"]
+    page.ask("SELECT * FROM absent", "absent")
+    page.go("queries")
+    page.shows("ended", "unknown table")
+
+
+def test_setting_ones_own_password(engine):
+    engine.sql("CREATE USER bob IDENTIFIED BY 'plum'")
+    with Page(credentials=("bob", "plum")) as page:
+        page.sign_in(engine)
+        page.run("""editor.setValue("SET PASSWORD = PASSWORD('quince')"); $('run').click()""")
+        engine.wait("the notice", lambda: "Your password was changed. Sign in" in page.text("sign-in-status"))
+        page.wait("document.readyState === 'complete'")
+        assert page.run("editor.getValue() + $('sign-in-status').className") == ""
+        page.pictures("password")
+        page.credentials = ("bob", "quince")
+        page.log_in()
+        page.shows("about", "bob")
+
+
+def test_a_failed_refresh_is_red_also_after_a_restart(engine, page):
+    for statement in ("CREATE MATERIALIZED VIEW d.checked REFRESH DEFERRED MANUAL AS "
+                      "SELECT k, assert_true(k > 0, 'negative amount') AS ok FROM d.t",
+                      "INSERT INTO d.t VALUES (-1)"):
+        engine.sql(statement)
+    with pytest.raises(pymysql.MySQLError, match="negative amount"):
+        engine.sql("REFRESH MATERIALIZED VIEW d.checked WITH SYNC MODE")
+    runs = "SELECT state FROM information_schema.task_runs"
+    assert engine.sql(runs) == (("FAILED",),)
+    engine.kill("fe")
+    engine.back("fe")
+    engine.wait_alive()
+    assert engine.sql(runs) == (("FAILED",),)
+    page.go("loads")
+    for name in "views", "tasks":
+        page.shows(name, "negative amount")
+    assert page.texts("#views .pill.bad") == ["refresh failed"]
+    page.pictures("failed-refresh")
+
+
+def test_the_tree_recovers_when_the_fe_is_back(engine, page):
+    page.shows("tree", "other")
+    engine.kill("fe")
+    try:
+        page.click("#tree summary", "other")
+        page.wait("document.querySelector('#tree .why') !== null")
+        page.ask("INSERT INTO t VALUES (1)", "")
+        page.wait("running === null")
+        told = page.text("told")
+        page.pictures("fe-away")
+    finally:
+        engine.back("fe")
+    page.wait("document.querySelector('#tree .why') === null")
+    page.shows("tree", "Empty")
+    assert "unknown which statements have run" in told
