@@ -10,6 +10,7 @@
 #include "engine/cluster/nodes/upgrade.h"
 #include "engine/cluster/backup/backup.h"
 #include "engine/cluster/backup/reclaim.h"
+#include "engine/cluster/backup/volume_health.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/cluster/stats/stats.h"
 #include "engine/common/exec/exec.h"
@@ -393,6 +394,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	backup_reclaim_stop(fe->reclaim);
 	cluster_stop(fe->cluster);
 	backup_stop(fe->backup);
+	backup_volume_health_stop();
 	exec_close(fe->parser);
 	admit_free(fe->admit);
 	sql_task_runs_free(fe->sql.task_runs);

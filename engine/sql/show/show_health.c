@@ -1,6 +1,7 @@
 #include "engine/sql/show/show_health.h"
 
 #include "engine/catalog/meta/txn.h"
+#include "engine/cluster/backup/volume_health.h"
 #include "engine/cluster/nodes/health.h"
 #include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
@@ -94,5 +95,20 @@ int sql_show_open_transactions(struct sql_session *s, const struct sql_show *q,
 		else
 			sql_rows_add(rows, NULL);
 	}
+	return 0;
+}
+
+int sql_show_storage_health(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                            struct err *err)
+{
+	const struct sql_server *server = s->server;
+	const struct backup_place builtin = { server->s3_json, server->s3_path,
+		                              server->bucket_folder, server->meta_dir, NULL };
+	_cleanup_json_ json_t *volumes = backup_volume_health(server->meta, &builtin);
+	(void)q;
+	(void)err;
+	sql_rows_init(rows, "Name,Location,Endpoint,State,ErrMsg");
+	DATA_EACH(volume, volumes)
+		add_fields(rows, volume, "name,location,endpoint,state,error");
 	return 0;
 }

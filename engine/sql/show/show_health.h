@@ -1,4 +1,4 @@
-/* The paths of SHOW PROC about replica health, tablet moves and open transactions. */
+/* The paths of SHOW PROC about replica and storage health, tablet moves and open transactions. */
 #ifndef ROOST_ENGINE_SQL_SHOW_HEALTH_H
 #define ROOST_ENGINE_SQL_SHOW_HEALTH_H
 
@@ -10,5 +10,7 @@ int sql_show_balance(struct sql_session *s, const struct sql_show *q, struct sql
                      struct err *err);
 int sql_show_tablet_jobs(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                          struct err *err);
+int sql_show_storage_health(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                            struct err *err);
 
 #endif

@@ -151,6 +151,7 @@ int sql_show_proc(struct sql_session *s, const struct sql_show *q, struct sql_ro
 		{ "/cluster_balance/running_tablets", sql_show_tablet_jobs },
 		{ "/feature_level", sql_show_feature_level },
 		{ "/restore", sql_show_awaited_restore },
+		{ "/storage_health", sql_show_storage_health },
 		{ "/transactions", sql_show_open_transactions },
 		{ "/dbs", sql_proc_dbs },
 		{ "/jobs", sql_proc_databases },
