@@ -14,6 +14,7 @@
 #include "scaler/policy/log.h"
 #include "scaler/policy/outlook.h"
 #include "scaler/serve/decisions.h"
+#include "scaler/serve/document.h"
 
 enum { SLICE = 64 /* pools copied while the others wait */, NAMES_MAX = 1024 * 1024 };
 /* A pool's daily plans take milliseconds under the lock of all pools, so after midnight the pools take turns. */
@@ -47,8 +48,9 @@ struct pool {
 	struct source_limits limits;
 	struct policy_state state;
 	struct policy_decision decision;
-	bool untold;         /* to its FE */
-	int64_t reported_ms; /* 0: a report is due */
+	struct serve_change change; /* The last one that this replica decided itself. */
+	bool untold;                /* to its FE */
+	int64_t reported_ms;        /* 0: a report is due */
 
 	struct source_snapshot snap;
 	int64_t at_ms; /* when the snapshot came; 0: none yet */
@@ -234,6 +236,8 @@ static void decide(struct serve_pools *p, const char *key, struct pool *pool,
 	bool moved = first || is->desired != was.desired;
 	pool->untold = moved && !p->follows;
 	if (moved)
+		pool->change = serve_change_of(is, snap);
+	if (moved)
 		log_info("pool=%s desired=%lld current=%lld reason=%s", key, (long long)is->desired,
 		         (long long)snap->nodes, is->reason);
 	const bool changed = moved || is->active != was.active ||
@@ -329,36 +333,6 @@ struct source_events serve_pools_events(struct serve_pools *p)
 
 /* ---- answers ---------------------------------------------------------------------------------- */
 
-static void add_reason(struct buf *out, const char *reason)
-{
-	for (const char *c = reason; *c; c++)
-		if (*c != '"' && *c != '\\' && *c >= ' ' && *c <= '~')
-			(void)buf_addc(out, *c);
-}
-
-static void write_document(const struct pool *p, int64_t epoch, int64_t age_ms, struct buf *out)
-{
-	const struct source_snapshot whole = source_whole_queue(p->snap), *s = &whole;
-	(void)buf_addf(
-		out,
-		"{\"v\":1,\"desired\":%lld,\"active\":%d,\"current\":%lld,\"draining\":%lld,"
-		"\"queue\":{\"pending\":%lld,\"oldest_wait_s\":%.3f,\"required_slots\":%lld,"
-		"\"off\":%s},"
-		"\"running\":%lld,\"age_ms\":%lld,\"ts\":%.3f,\"epoch\":%lld,\"fe_epoch\":%lld,"
-		"\"reason\":\"",
-		(long long)p->decision.desired, p->decision.active ? 1 : 0, (long long)s->nodes,
-		(long long)s->draining, (long long)s->pending, s->oldest_wait_s,
-		(long long)s->slots_asked, s->unqueued ? "true" : "false", (long long)s->running,
-		(long long)age_ms, (double)(clock_real_ms() - age_ms) / 1000, (long long)epoch,
-		(long long)s->epoch);
-	add_reason(out, p->decision.reason);
-	if (p->forecast && p->forecast->error) {
-		(void)buf_adds(out, "\",\"forecast_error\":\"");
-		add_reason(out, p->forecast->error);
-	}
-	(void)buf_adds(out, "\"}");
-}
-
 enum serve_found serve_pools_document(struct serve_pools *p, const char *key, struct buf *out,
                                       struct err *err)
 {
@@ -374,7 +348,15 @@ enum serve_found serve_pools_document(struct serve_pools *p, const char *key, st
 		              pool->at_ms ? "the last load is too old" : "no load yet",
 		              pool->problem ? pool->problem : "the FE was not asked yet");
 	} else {
-		write_document(pool, p->epoch, now - pool->at_ms, out);
+		const struct serve_document document = {
+			.decision = &pool->decision,
+			.change = &pool->change,
+			.snap = &pool->snap,
+			.forecast_error = pool->forecast ? pool->forecast->error : NULL,
+			.epoch = p->epoch,
+			.age_ms = now - pool->at_ms
+		};
+		serve_document_write(&document, out);
 	}
 	(void)pthread_mutex_unlock(&p->lock);
 	return found;

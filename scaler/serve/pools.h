@@ -10,7 +10,7 @@
 #include "scaler/source/source.h"
 
 enum {
-	SERVE_DOCUMENT_MAX = 1000,
+	SERVE_DOCUMENT_MAX = 1400,
 	SERVE_ADOPT_MS = 1500,
 	SERVE_LOG_MAX = 32 * 1024 * 1024,
 	SERVE_HISTORY_MAX = 512 * 1024

@@ -221,6 +221,8 @@ static void the_document(void **state)
 	const char *reason = data_get_str(j, "reason");
 	assert_true(strstr(reason, "panic") ||
 	            strstr(reason, "1 of 5")); /* first poll, later ones */
+	assert_true(str_starts(str_of(data_text(j, "cause")), "panic"));
+	assert_non_null(strstr(data_text(j, "cause"), "7 queued, 2 running"));
 	static const char *const wrong[] = { "/v1/namespaces/ns",
 		                             "/v1/namespaces/ns/clusters/c/pools/",
 		                             "/v1/namespaces/ns/clusters/c/pools/cn/x",
