@@ -8,6 +8,7 @@ scrape_configs:
   - {source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_component, __meta_kubernetes_pod_container_port_name], regex: "fe(-observer)?;http-port|(be|cn);webserver-port", action: keep}
   - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
   - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
+  - {source_labels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], regex: "(.*)-(fe|fe-observer|be|cn)", target_label: cluster}
 - job_name: roost-operator
   kubernetes_sd_configs: [{role: pod, namespaces: {names: [roost-system]}}]
   relabel_configs:

@@ -5,6 +5,7 @@
 #include "operator/act/snapshots.h"
 
 enum { POSTPONED_MS = 5000, RETRY_MS = 15000, RETRY_MAX_MS = 600000, EXPIRY_CHECK_MS = 60000 };
+enum { BACKUP_RETRY_MAX_MS = 3600 * 1000 };
 
 static void report_result(struct act_pass *p, const json_t *object, const struct act_snapshot *s,
                           const struct err *failure)
@@ -132,19 +133,35 @@ static bool run_backup(struct act_pass *p, const json_t *backup, enum act_snapsh
 	return true;
 }
 
-/* A cluster that still awaits its finished restore is of no use: the restore has failed, or the FE has lost its catalog. The pause grows
- * with the restore's age, because each attempt may copy much data. */
+/* When a finished job may run again. The pause grows with the job's age, because each attempt may copy much data. */
+static int64_t retry_at_ms(const json_t *job, int64_t pause_max_ms)
+{
+	int64_t ended = act_backup_ms(job, data_is(job, "status.phase", "Failed")
+	                                           ? "status.lastFailureTime"
+	                                           : "status.completionTime");
+	int64_t pause = (ended - act_backup_ms(job, "metadata.creationTimestamp")) / 2;
+	return ended + (pause < RETRY_MS ? RETRY_MS : pause > pause_max_ms ? pause_max_ms : pause);
+}
+
+/* Returns whether the pass ends. */
+static bool retry_backup(struct act_pass *p, const json_t *schedule)
+{
+	const json_t *failed = act_backup_to_retry(p, schedule);
+	if (!failed)
+		return false;
+	const int64_t left_ms = retry_at_ms(failed, BACKUP_RETRY_MAX_MS) - clock_real_ms();
+	if (left_ms > 0)
+		act_pass_again(p, left_ms);
+	return left_ms <= 0 && run_backup(p, failed, ACT_BACK_UP);
+}
+
+/* A cluster that still awaits its finished restore is of no use: the restore has failed, or the FE has lost its catalog. */
 static bool is_due_again(struct act_pass *p, const json_t *restore)
 {
 	if (!act_restore_is_initial(p->cr, restore) || !data_is(p->answer, "restore", "awaited"))
 		return false;
-	int64_t ended = act_backup_ms(restore, data_is(restore, "status.phase", "Failed")
-	                                               ? "status.lastFailureTime"
-	                                               : "status.completionTime");
-	int64_t pause = (ended - act_backup_ms(restore, "metadata.creationTimestamp")) / 2;
-	pause = pause < RETRY_MS ? RETRY_MS : pause > RETRY_MAX_MS ? RETRY_MAX_MS : pause;
 	act_pass_again(p, POSTPONED_MS);
-	return data_get_int(p->answer, "at_ms", 0) > ended + pause;
+	return data_get_int(p->answer, "at_ms", 0) > retry_at_ms(restore, RETRY_MAX_MS);
 }
 
 static bool must_run(struct act_pass *p, const json_t *restore)
@@ -173,6 +190,8 @@ void act_reconcile_jobs(struct act_pass *p)
 	DATA_EACH(schedule, act_pass_list(p, &OBSERVE_SCHEDULE_KIND)) {
 		const json_t *expired = act_backup_expired(p, schedule);
 		act_pass_again(p, EXPIRY_CHECK_MS);
+		if (retry_backup(p, schedule))
+			return;
 		if (expired && run_backup(p, expired, ACT_EXPIRE))
 			return;
 	}

@@ -13,19 +13,19 @@ enum { EVENTS_KEPT = 64 };
 /* A missing right is a line in the log each so often, not one for each event of each cluster. */
 enum { RIGHT_EVERY_MS = 600000 };
 
-static bool may_tell(struct record *rec, int64_t now)
+static bool may_tell(struct event_budget *budget, int64_t now)
 {
-	int64_t refill = (now - rec->events_at_ms) / EVENT_REFILL_MS;
-	if (rec->events_at_ms == 0 || rec->events_left + refill >= EVENT_BURST) {
-		rec->events_left = EVENT_BURST;
-		rec->events_at_ms = now;
+	int64_t refill = (now - budget->at_ms) / EVENT_REFILL_MS;
+	if (budget->at_ms == 0 || budget->left + refill >= EVENT_BURST) {
+		budget->left = EVENT_BURST;
+		budget->at_ms = now;
 	} else if (refill > 0) {
-		rec->events_left += (int)refill;
-		rec->events_at_ms += refill * EVENT_REFILL_MS;
+		budget->left += (int)refill;
+		budget->at_ms += refill * EVENT_REFILL_MS;
 	}
-	if (rec->events_left <= 0)
+	if (budget->left <= 0)
 		return false;
-	rec->events_left--;
+	budget->left--;
 	return true;
 }
 
@@ -93,7 +93,9 @@ static void tell(struct worker *w, struct record *rec, const json_t *cr, const j
 	memcpy(at + 19, "Z", 2);
 	json_t *m = memory_of(rec, digest, at);
 	json_object_set_new(m, "count", json_integer(data_get_int(m, "count", 0) + 1));
-	if (now - data_get_int(m, "told_ms", 0) < EVENT_EVERY_MS || !may_tell(rec, now))
+	struct event_budget *budget =
+		json_object_get(event, "scaled_ms") ? &rec->scaling_events : &rec->other_events;
+	if (now - data_get_int(m, "told_ms", 0) < EVENT_EVERY_MS || !may_tell(budget, now))
 		return;
 	_cleanup_json_ json_t *o = event_object(cr, event, digest, m, at);
 	struct kube_ref ref = { &KUBE_EVENT, data_get_str(cr, "metadata.namespace"),

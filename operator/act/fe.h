@@ -15,6 +15,7 @@
  * tls {ca: a Secret with ca.crt, name} in the target: over TLS to that name, or not at all; tls_refused in the answer.
  * warehouse {ns, name, uid} in the target: the answer has multi_warehouse, and dropped after the intent drop_warehouse.
  * restore in the target: the FE may await one; in the answer: awaited|done|unsupported.
+ * storage in the answer: [{name, location, endpoint, state, error}], the storage volumes of Roost's engine from 0.5.0 on.
  * denied in the answer: the FE takes no password that is known; rotated: it was just changed.
  * Answer: {at_ms, since_ms, ok, error, backends [{id, host, port, alive, decommissioned, tablets, location}],
  * nodes [{host, port, alive, warehouse, running, cached_bytes}], frontends [{host, port, role, join, alive}],

@@ -111,6 +111,15 @@ void act_resources_wake_users(struct act_resources *all, const char *cluster)
 	enqueue(all->config->queue, USERS, cluster, 0);
 }
 
+void act_resources_add_backup(struct act_resources *all, const char *cluster, json_t *world)
+{
+	_cleanup_json_ json_t *memory = recall(all, SCHEDULES, cluster);
+	if (memory)
+		json_object_set(world, "backup", json_object_get(memory, "fault"));
+	else if (all->config->backups && clock_mono_ms() - all->started_ms < STARTUP_MS)
+		json_object_set_new(world, "backup", json_pack("{s:b}", "unknown", true));
+}
+
 /* ---- a pass ---- */
 json_t *act_pass_list(const struct act_pass *p, const struct kube_kind *kind)
 {
@@ -255,8 +264,13 @@ static int64_t run_pass(struct act_resources *all, enum aspect a, const char *cl
 	    clock_mono_ms() - all->started_ms < STARTUP_MS)
 		return BUSY_MS;
 	p.memory = recall(all, a, cluster);
+	_cleanup_json_ json_t *fault = json_deep_copy(json_object_get(p.memory, "fault"));
 	aspects[a].reconcile(&p);
+	const json_t *now = json_object_get(p.memory, "fault");
+	const bool news = (fault || now) && !json_equal(fault, now);
 	remember(all, a, cluster, p.memory);
+	if (news)
+		observe_queue_add(config->queue, cluster, 0);
 	return p.again_ms;
 }
 

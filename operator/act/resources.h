@@ -23,6 +23,8 @@ void act_resources_wake(struct act_resources *all, const char *cluster);
 /* The same for the users of its annotation, or that has changed. */
 #define ACT_USERS "metadata.annotations.roost\\.io/users"
 void act_resources_wake_users(struct act_resources *all, const char *cluster);
+/* Sets world.backup (operator/plan/step.h). */
+void act_resources_add_backup(struct act_resources *all, const char *cluster, json_t *world);
 void act_resources_metrics(struct act_resources *all, struct buf *out);
 
 /* Why no statement can be sent to this cluster; or NULL. cr may be NULL. */

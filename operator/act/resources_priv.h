@@ -52,6 +52,8 @@ bool act_restore_is_withdrawn(const json_t *cr, const json_t *restore);
 /* Merges fields (stolen) and the condition Ready into the status, unless that changes nothing. */
 void act_backup_report(struct act_pass *p, const json_t *object, json_t *fields, bool ready,
                        const char *reason, const char *message);
+/* The schedule's newest backup if that has failed and the schedule is active (borrowed), or NULL. */
+const json_t *act_backup_to_retry(const struct act_pass *p, const json_t *schedule);
 /* The schedule's backup that is to expire next (borrowed), or NULL. */
 const json_t *act_backup_expired(const struct act_pass *p, const json_t *schedule);
 

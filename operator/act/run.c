@@ -10,6 +10,7 @@
 #include "lib/kube/login.h"
 #include "operator/observe/metrics.h"
 #include "operator/act/lost_nodes.h"
+#include "operator/act/problems.h"
 #include "operator/act/run_priv.h"
 #include "operator/plan/everyday/restore.h"
 #include "operator/plan/step.h"
@@ -64,6 +65,7 @@ static void forget(struct act *r, const char *key)
 	map_del(r->records, key);
 	pthread_mutex_unlock(&r->lock);
 	act_fe_forget(r->config.fe, key);
+	act_problems_forget(key);
 	act_resources_wake(r->resources, key);
 }
 
@@ -226,6 +228,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 		json_object_set_new(world, "keda", keda);
 	act_add_warnings(w, world);
 	act_keep_restore(w, key, world);
+	act_resources_add_backup(w->r->resources, key, world);
 	if (act_any_fe_ready(world) && !m->deleting)
 		*ret_target = act_target(w->r, m, world);
 	return 0;
@@ -411,6 +414,7 @@ static void one(struct worker *w, const char *key)
 	    step_plan(world, &r->config.options, &plan, &err) < 0) {
 		log_warn("cluster=%s %s", key, err.msg);
 		again(w, key, rec, 0);
+		act_problems_note(key, rec, world, NULL);
 		return;
 	}
 	if (can_wait(rec, plan)) {
@@ -425,6 +429,7 @@ static void one(struct worker *w, const char *key)
 		rec->failures = 0;
 	if (!rc)
 		rec->seen = seen;
+	act_problems_note(key, rec, world, json_object_get(plan, "status"));
 	act_note_handover(rec, plan);
 	int64_t requeue = more ? 1 : data_get_int(plan, "requeue_ms", 0);
 	if (!rc && requeue > 0)
@@ -490,6 +495,7 @@ int64_t act_busy_ms(const struct act *r, int64_t now_mono_ms)
 
 void act_metrics(struct act *r, struct buf *out)
 {
+	act_problems_metrics(out);
 	if (r->config.backups)
 		act_resources_metrics(r->resources, out);
 }

@@ -10,6 +10,11 @@
 #include "operator/observe/metrics.h"
 #include "operator/act/resources.h"
 
+struct event_budget {
+	int64_t at_ms;
+	int left;
+};
+
 struct record {          /* what is remembered of one cluster; lost at a restart without harm */
 	json_t *applied; /* {"Kind/name": {desired, live}} */
 	json_t *problem; /* {reason, message} or NULL */
@@ -22,8 +27,8 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	/* What the last step saw that left nothing to do; cr 0: there is none. */
 	struct observe_digest seen;
 	json_t *events; /* those told lately, by digest (events.c) */
-	int64_t events_at_ms;
-	int events_left;
+	/* They are separate, so that a busy autoscaler cannot crowd out a warning. */
+	struct event_budget scaling_events, other_events;
 	json_t *mounts; /* {role: digest of what its pods mount}, and when that was read (mounts.c) */
 	int64_t mounts_at_ms;
 	bool says[OBSERVE_CONDITIONS], warehouse; /* as it counts in /metrics (tally.c) */

@@ -193,14 +193,14 @@ static void act(struct act_scale *s, struct kube_client *kube, const struct ques
 		observe_metric_add(OBSERVE_WRITES_STATUS, 1);
 }
 
-static void note_forecast_error(struct act_scale *s, const char *key, struct str body)
+/* Returns a string member of the scaler's response, or "". The caller frees it. */
+static char *text_of(struct str body, const char *name)
 {
-	_cleanup_json_ json_t *error = NULL;
-	struct str member = data_span_member(body, "forecast_error");
+	_cleanup_json_ json_t *value = NULL;
+	struct str member = data_span_member(body, name);
 	if (member.p)
-		(void)data_json_parse(member, &error, NULL);
-	observe_store_forecast_error(s->config.store, key,
-	                             json_is_string(error) ? json_string_value(error) : "");
+		(void)data_json_parse(member, &value, NULL);
+	return xstrdup(json_is_string(value) ? json_string_value(value) : "");
 }
 
 static int count_of(const struct http_done *done, struct str body, int64_t *ret, struct err *err)
@@ -230,9 +230,11 @@ static void answered(struct act_scale *s, struct kube_client *kube, const struct
 		observe_metric_add(OBSERVE_SCALER_UNKNOWN, 1);
 		return;
 	}
-	observe_store_wish(s->config.store, q->key, q->be, n);
+	autofree char *cause = text_of(body, "cause");
+	autofree char *forecast_error = text_of(body, "forecast_error");
+	observe_store_wish(s->config.store, q->key, q->be, n, cause);
 	if (!q->be)
-		note_forecast_error(s, q->key, body);
+		observe_store_forecast_error(s->config.store, q->key, forecast_error);
 	if (q->be || n == q->replicas) /* the BE count is not written to the CR */
 		return;
 	_cleanup_json_ json_t *autoscalers = observe_store_autoscalers(s->config.store, q->key);

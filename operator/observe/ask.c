@@ -202,6 +202,21 @@ static int ask_restore(struct ask *a, struct mysqlc *sql, struct err *err)
 	return 0;
 }
 
+static json_t *volume_json(const struct mysqlc_result *r, size_t i)
+{
+	return json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*}", "name", mysqlc_cell(r, i, "Name"),
+	                 "location", mysqlc_cell(r, i, "Location"), "endpoint",
+	                 mysqlc_cell(r, i, "Endpoint"), "state", mysqlc_cell(r, i, "State"),
+	                 "error", mysqlc_cell(r, i, "ErrMsg"));
+}
+
+/* The FE returns its last results at once. Engines before 0.5.0 reject the path, and then nothing is reported. */
+static int ask_storage(struct ask *a, struct mysqlc *sql, struct err *err)
+{
+	int rc = ask_list(a, sql, "SHOW PROC '/storage_health'", "storage", volume_json, err);
+	return rc == MYSQLC_REFUSED ? 0 : rc;
+}
+
 int observe_cluster(struct ask *a, struct mysqlc *sql, struct err *err)
 {
 	int rc = ask_list(a, sql, "SHOW BACKENDS", "backends", observe_backend, err);
@@ -218,6 +233,9 @@ int observe_cluster(struct ask *a, struct mysqlc *sql, struct err *err)
 		rc = observe_query_queue(a, sql, err);
 	if (rc == 0 && data_get(a->target, "restore"))
 		rc = ask_restore(a, sql, err);
+	if (rc == 0 && data_get_bool(a->target, "engine", false) &&
+	    !json_object_get(a->target, "warehouse"))
+		rc = ask_storage(a, sql, err);
 	int64_t draining = data_get_int(a->target, "want.tables_on", 0);
 	if (rc == 0 && draining > 0)
 		json_object_set_new(a->answer, "remaining", observe_tables_on(a, draining));

@@ -53,7 +53,8 @@ void observe_store_absent(struct observe_store *s, unsigned watch);
 bool observe_store_present(struct observe_store *s, unsigned watch);
 
 /* The scaler's desired count of a cluster's CNs (be: BEs); a new number tells the cluster. */
-void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted);
+void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted,
+                        const char *cause);
 /* Records why the scaler returned no CN count; `why` is NULL if it returned one. A lasting reason becomes the world's queue_unknown. */
 void observe_store_queue_unknown(struct observe_store *s, const char *key, const char *why);
 /* Why the scaler cannot read the CNs' calendar, or "". It becomes the world's forecast_error. */
@@ -70,7 +71,7 @@ void observe_store_node_changed(struct observe_store *s, const char *node);
 /* Whether this watch has finished its first list. */
 bool observe_store_synced(struct observe_store *s, unsigned watch);
 
-/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, at_ms, since_ms} as in wish.h, wanted_be likewise}, or NULL when there is no such cluster. */
+/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, at_ms, since_ms, cause} as in wish.h, wanted_be likewise}, or NULL when there is no such cluster. */
 json_t *observe_store_world(struct observe_store *s, const char *key);
 /* The same, and its digest. */
 json_t *observe_store_world_at(struct observe_store *s, const char *key,

@@ -88,12 +88,15 @@ void observe_store_forecast_error(struct observe_store *s, const char *key, cons
 		s->changed(s->arg, key);
 }
 
-void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted)
+void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted,
+                        const char *cause)
 {
 	int64_t now = clock_real_ms();
 	pthread_mutex_lock(&s->lock);
 	struct bucket *b = map_get(s->buckets, key);
 	bool news = b && observe_wish_note(&b->wishes[be], be, wanted, now);
+	if (b)
+		snprintf(b->wishes[be].cause, sizeof(b->wishes[be].cause), "%s", cause);
 	pthread_mutex_unlock(&s->lock);
 	if (news)
 		s->changed(s->arg, key);

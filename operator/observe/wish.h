@@ -12,6 +12,7 @@ struct observe_wish {
 	int64_t at_ms;               /* of the last response; 0: none yet */
 	int64_t since_ms;            /* responses have been uninterrupted since then */
 	int64_t rise, rise_since_ms; /* the lowest count of a rise that has yet to last; 0: none */
+	char cause[192];             /* The scaler's reason and figures for the count. */
 };
 
 /* Records a response, and returns whether the plan may change. For BEs, which never leave, a rise counts only once it has lasted. */

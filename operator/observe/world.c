@@ -148,9 +148,10 @@ static void add_wish(const struct observe_wish *w, const char *as, json_t *world
 {
 	if (w->at_ms)
 		json_object_set_new(world, as,
-		                    json_pack("{s:I, s:I, s:I}", "replicas", (json_int_t)w->n,
+		                    json_pack("{s:I, s:I, s:I, s:o}", "replicas", (json_int_t)w->n,
 		                              "at_ms", (json_int_t)w->at_ms, "since_ms",
-		                              (json_int_t)w->since_ms));
+		                              (json_int_t)w->since_ms, "cause",
+		                              data_json_string(w->cause, "")));
 }
 
 /* ---- worlds ---- */

@@ -61,6 +61,26 @@ static int64_t alive(const json_t *rows)
 	return n;
 }
 
+/* A node under a name that is none of ours counts too. */
+static bool is_seen(const struct step *s, const json_t *pod, const json_t *rows, int64_t ready)
+{
+	const json_t *row = step_row_of(s, rows, data_text(pod, "metadata.name"));
+	return step_sees_alive(s, pod, row) || (!row && alive(rows) >= ready);
+}
+
+bool step_fe_lost(const struct step *s, const json_t *pod)
+{
+	const enum model_role role = step_pod_role(s, pod);
+	const json_t *rows = json_object_get(step_fe(s), role == MODEL_BE ? "backends" : "nodes");
+	int64_t ready = 0;
+	if (!rows || !step_pod_ready(pod) ||
+	    s->now_ms - data_get_int(pod, "seen_ms", s->now_ms) <= JOIN_MS)
+		return false;
+	DATA_EACH(other, json_object_get(s->world, "pods"))
+		ready += step_pod_role(s, other) == role && step_pod_ready(other);
+	return !is_seen(s, pod, rows, ready);
+}
+
 bool step_unusable(struct step *s, enum model_role role, const char *const *ready, size_t n)
 {
 	const json_t *fe = json_object_get(s->world, "fe");
@@ -71,13 +91,12 @@ bool step_unusable(struct step *s, enum model_role role, const char *const *read
 		return false;
 	for (size_t i = 0; rows && data_get_bool(fe, "ok", false) && i < n; i++) {
 		const json_t *pod = step_pod_named(s, ready[i]);
-		const json_t *row = step_row_of(s, rows, ready[i]);
 		bool asked = was || data_get_int(fe, "at_ms", 0) >= data_get_int(pod, "seen_ms", 0);
-		/* Under a name that is none of ours it is as good. */
-		if (asked && (step_sees_alive(s, pod, row) || (!row && alive(rows) >= (int64_t)n)))
+		if (asked && is_seen(s, pod, rows, (int64_t)n))
 			continue;
 		step_ask(s, ASK_SOON_MS);
-		if (asked && s->now_ms - data_get_int(pod, "seen_ms", s->now_ms) > JOIN_MS)
+		/* step_health() reports a lost BE, also during a rollout. */
+		if (role == MODEL_CN && step_fe_lost(s, pod))
 			step_trouble(s, "NotAlive",
 			             "pod %s is ready, and the FE does not see it alive: it "
 			             "cannot reach it, or knows it by another address",

@@ -39,6 +39,13 @@ static void switched(struct step *s, const json_t *was, const json_t *is, const 
 		step_event(s, "Normal", off, "no longer %s", type);
 }
 
+static void warn_of(struct step *s, const json_t *was, const json_t *is, const char *type)
+{
+	const json_t *c = step_condition_in(is, type);
+	if (c && differs(c, step_condition_in(was, type), "reason"))
+		step_event(s, "Warning", type, "%s", data_text(c, "message"));
+}
+
 void step_transitions(struct step *s, const json_t *status)
 {
 	const json_t *was = data_get(json_object_get(s->world, "cr"), "status");
@@ -56,9 +63,8 @@ void step_transitions(struct step *s, const json_t *status)
 	if (step_condition_is(ready, "True") && !s->everyday.asleep &&
 	    step_condition_is(step_condition_in(was, "Ready"), "False"))
 		step_event(s, "Normal", "Ready", "%s", data_get_str(ready, "message"));
-	const json_t *failed = step_condition_in(status, "ScalingFailed");
-	if (failed && differs(failed, step_condition_in(was, "ScalingFailed"), "reason"))
-		step_event(s, "Warning", "ScalingFailed", "%s", data_text(failed, "message"));
+	warn_of(s, was, status, "ScalingFailed");
+	warn_of(s, was, status, "BackupFailing");
 	switched(s, was, status, "Paused", "Unpaused");
 	switched(s, was, status, "Hibernated", "Resumed");
 	switched(s, was, status, "ScalingPaused", "ScalingResumed");

@@ -14,6 +14,7 @@ static bool strip(json_t *status)
 	size_t i;
 	json_t *c;
 	json_object_del(status, "phase");
+	json_object_del(status, "summary");
 	for (size_t r = 0; r < ARRAY_LEN(roles); r++)
 		for (size_t k = 0; k < ARRAY_LEN(moves); k++)
 			json_object_del(json_object_get(status, roles[r]), moves[k]);

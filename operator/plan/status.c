@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "operator/plan/everyday/health.h"
 #include "operator/plan/everyday/restore.h"
 
 static const char *const status_key[MODEL_ROLES] = { "starRocksFeStatus", "starRocksBeStatus",
@@ -243,7 +244,7 @@ static bool transient(const char *reason)
 		"Unschedulable",     "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
 		"ErrImagePull",      "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
 		"NotAlive",          "SchedulerError", "NodeLost",           "Evicted",
-		"AutoscalerFailing", "NoStorageClass"
+		"AutoscalerFailing", "NoStorageClass", "CredentialsRefused", "BucketUnreachable"
 	};
 	for (size_t i = 0; i < ARRAY_LEN(list); i++)
 		if (strcmp(list[i], reason) == 0)
@@ -286,6 +287,34 @@ static json_t *conditions(const json_t *cr, int64_t now, int64_t generation, con
 	return list;
 }
 
+/* ---- the columns of kubectl get ---- */
+static const char *main_reason(const json_t *status)
+{
+	static const char *const faults[] = { "Degraded", "BackupFailing", "ScalingFailed" };
+	for (size_t i = 0; i < ARRAY_LEN(faults); i++) {
+		const json_t *c = step_condition_in(status, faults[i]);
+		if (step_condition_is(c, "True"))
+			return data_text(c, "reason");
+	}
+	return data_text(step_condition_in(status, "Ready"), "reason");
+}
+
+static json_t *summary(const struct step *s, const json_t *status)
+{
+	json_t *out = json_pack("{s:s}", "reason", main_reason(status));
+	for (int r = 0; r < MODEL_ROLES; r++) {
+		const json_t *role = json_object_get(status, status_key[r]);
+		const int64_t desired = s->everyday.hibernating ? 0 : s->m->part[r].replicas;
+		if (role)
+			json_object_set_new(out, MODEL_ROLE_NAME[r],
+			                    json_sprintf("%zu/%lld",
+			                                 json_array_size(json_object_get(
+								 role, "runningInstances")),
+			                                 (long long)desired));
+	}
+	return out;
+}
+
 /* ---- all of it ---- */
 static void take_problem(struct step *s)
 {
@@ -317,6 +346,7 @@ json_t *step_status(struct step *s)
 			phase = role_phase;
 	}
 	step_restore(s, switches);
+	step_health(s, switches);
 	step_scaling_trouble(s, switches);
 	if (recovery)
 		json_object_set_new(status, "disasterRecoveryStatus", json_deep_copy(recovery));
@@ -330,6 +360,7 @@ json_t *step_status(struct step *s)
 	json_object_set_new(status, "conditions",
 	                    conditions(s->m->cr, s->now_ms, s->m->generation, s->reason, s->message,
 	                               s->waiting, switches, s->everyday.asleep));
+	json_object_set_new(status, "summary", summary(s, status));
 	return status;
 }
 
@@ -345,5 +376,6 @@ json_t *step_status_invalid(const json_t *world, const char *message)
 	json_object_set_new(status, "conditions",
 	                    conditions(cr, data_get_int(world, "now_ms", 0), generation,
 	                               "InvalidSpec", message, "", NULL, false));
+	(void)data_set(status, "summary.reason", json_string(main_reason(status)));
 	return status;
 }

@@ -22,6 +22,7 @@
  * root_secret_missing: the Secret with a generated root password does not exist. retained: nor does the FEs' set, but their claims do.
  * warehouse_pods [pod]: those of the cluster's warehouses, while TLS changes its mode.
  * unkept: what the server dropped of the last status, absent when it kept all.
+ * backup {message, overdue}: a backup that has failed or is late; {unknown}: the backups have not been reviewed yet.
  * handover_ms: for how long plans have asked for another leader; absent while they do not.
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.
  * The plan (JSON): writes [{verb: create|apply|delete|cost|drain|detach|taints|annotate|scaler_secret, kind, name, …}], intents [{do, …}] for observe/,

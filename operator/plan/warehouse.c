@@ -217,7 +217,8 @@ static json_t *flat(json_t *status)
 {
 	json_t *nodes = json_object_get(status, "starRocksCnStatus");
 	json_t *out = json_is_object(nodes) ? json_deep_copy(nodes) : json_object();
-	static const char *const keys[] = { "phase", "reason", "observedGeneration", "conditions" };
+	static const char *const keys[] = { "phase", "reason", "observedGeneration", "conditions",
+		                            "summary" };
 	json_object_del(out, "reason");
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
 		if (json_object_get(status, keys[i]))

@@ -72,29 +72,6 @@ tests:
     exp_alerts: []
 - interval: 1m
   input_series:
-  - series: roost_operator_scaler_unknown_total{instance="o"}
-    values: 0+50x20
-  - series: roost_operator_scaler_asks_total{instance="o"}
-    values: 0+60x20
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostScalerUnknown
-    exp_alerts:
-    - exp_labels:
-        severity: warning
-        instance: o
-- interval: 1m
-  input_series:
-  - series: roost_operator_scaler_unknown_total{instance="o"}
-    values: '0x20'
-  - series: roost_operator_scaler_asks_total{instance="o"}
-    values: 0+60x20
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostScalerUnknown
-    exp_alerts: []
-- interval: 1m
-  input_series:
   - series: starrocks_fe_query_err{namespace="n",instance="i"}
     values: 0+10x20
   - series: starrocks_fe_query_total{namespace="n",instance="i"}
@@ -291,73 +268,6 @@ tests:
     exp_alerts: []
 - interval: 1m
   input_series:
-  - series: roost_operator_reconcile_errors_total{instance="o"}
-    values: 0+2x20
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostReconcileErrors
-    exp_alerts:
-    - exp_labels:
-        severity: warning
-        instance: o
-- interval: 1m
-  input_series:
-  - series: roost_operator_reconcile_errors_total{instance="o"}
-    values: 2x20
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostReconcileErrors
-    exp_alerts: []
-- interval: 1m
-  input_series:
-  - series: roost_operator_writes_refused_total{instance="o"}
-    values: 0 0 0 1 1
-  alert_rule_test:
-  - eval_time: 4m
-    alertname: RoostWritesRefused
-    exp_alerts:
-    - exp_labels:
-        severity: warning
-        instance: o
-- interval: 1m
-  input_series:
-  - series: roost_operator_writes_refused_total{instance="o"}
-    values: 1x5
-  alert_rule_test:
-  - eval_time: 4m
-    alertname: RoostWritesRefused
-    exp_alerts: []
-- interval: 1m
-  input_series:
-  - series: roost_operator_clusters{instance="o",kind="StarRocksCluster",condition="Degraded"}
-    values: 0 1x20
-  - series: roost_operator_clusters{instance="standby",kind="StarRocksCluster",condition="Degraded"}
-    values: 0x20
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostClustersDegraded
-    exp_alerts:
-    - exp_labels:
-        severity: warning
-        kind: StarRocksCluster
-- interval: 1m
-  input_series:
-  - series: roost_operator_clusters{instance="o",kind="StarRocksCluster",condition="Degraded"}
-    values: 0 1x5 0x20
-  - series: roost_operator_clusters{instance="o",kind="StarRocksCluster",condition="Ready"}
-    values: 1x30
-  alert_rule_test:
-  - eval_time: 15m
-    alertname: RoostClustersDegraded
-    exp_alerts: []
-- interval: 1m
-  input_series:
-  - {series: 'roost_operator_clusters{kind="StarRocksCluster",condition="ScalingFailed"}', values: 1x10}
-  - {series: 'roost_operator_clusters{kind="StarRocksWarehouse",condition="ScalingFailed"}', values: 0x5 1x3}
-  alert_rule_test:
-  - {eval_time: 8m, alertname: RoostScalingFailed, exp_alerts: [{exp_labels: {severity: critical, kind: StarRocksCluster}}]}
-- interval: 1m
-  input_series:
   - {series: 'roost_fe_tablets_under_replicated{instance="bad"}', values: 3x20}
   - {series: 'roost_fe_tablets_under_replicated{instance="good"}', values: "0x20"}
   - {series: 'roost_fe_tablets_unwritable{instance="bad"}', values: 3x20}
@@ -404,12 +314,6 @@ tests:
   - {eval_time: 20m, alertname: RoostLoadsFail, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
 - interval: 1m
   input_series:
-  - {series: roost_backup_schedules_failing, values: 0 1x40}
-  alert_rule_test:
-  - {eval_time: 20m, alertname: RoostBackupsFail, exp_alerts: []}
-  - {eval_time: 35m, alertname: RoostBackupsFail, exp_alerts: [{exp_labels: {severity: critical}}]}
-- interval: 1m
-  input_series:
   - {series: 'roost_fe_recovery_point_age_seconds{instance="bad"}', values: 0+60x20}
   - {series: 'roost_fe_recovery_point_age_seconds{instance="good"}', values: 15x20}
   - {series: 'roost_fe_certificate_expiry_timestamp_seconds{instance="bad"}', values: 86400x20}
@@ -420,13 +324,37 @@ tests:
   - {eval_time: 15m, alertname: RoostCertificateExpiring, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
 - interval: 1m
   input_series:
-  - {series: 'roost_operator_node_lost{node="n",zone="z"}', values: 1x20}
-  - {series: roost_operator_node_lost, values: "0x20"}
   - {series: 'roost_fe_frontends_lost{instance="bad"}', values: 1x20}
   - {series: 'roost_fe_frontends_lost{instance="good"}', values: "0x20"}
   - {series: 'roost_fe_workers_cut_off{instance="bad"}', values: 1x20}
   - {series: 'roost_fe_workers_cut_off{instance="good"}', values: "0x20"}
   alert_rule_test:
-  - {eval_time: 15m, alertname: RoostNodeLost, exp_alerts: [{exp_labels: {severity: warning, node: "n", zone: z}}]}
   - {eval_time: 15m, alertname: RoostFrontendLost, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
   - {eval_time: 15m, alertname: RoostWorkerCutOff, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+- interval: 1m
+  input_series:
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="scalingfailed",kind="k",problem="ScalingFailed"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="queueunknown",kind="k",problem="QueueUnknown"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="reconcilefails",kind="k",problem="ReconcileFails"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="degraded",kind="k",problem="Degraded"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="storageunavailable",kind="k",problem="StorageUnavailable"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="writerefused",kind="k",problem="WriteRefused"}', values: 1x40}
+  - {series: 'roost_operator_cluster_problem{namespace="n",cluster="backupfailing",kind="k",problem="BackupFailing"}', values: 1x40}
+  - {series: 'roost_operator_cluster_node_lost{namespace="n",cluster="c",node="m",zone="z"}', values: 1x40}
+  alert_rule_test:
+  - {eval_time: 0m, alertname: RoostScalingFailed, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostScalingFailed, exp_alerts: [{exp_labels: {severity: critical, namespace: n, cluster: scalingfailed, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostScalerUnknown, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostScalerUnknown, exp_alerts: [{exp_labels: {severity: warning, namespace: n, cluster: queueunknown, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostReconcileErrors, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostReconcileErrors, exp_alerts: [{exp_labels: {severity: warning, namespace: n, cluster: reconcilefails, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostClustersDegraded, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostClustersDegraded, exp_alerts: [{exp_labels: {severity: warning, namespace: n, cluster: degraded, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostStorageUnavailable, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostStorageUnavailable, exp_alerts: [{exp_labels: {severity: critical, namespace: n, cluster: storageunavailable, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostWritesRefused, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostWritesRefused, exp_alerts: [{exp_labels: {severity: warning, namespace: n, cluster: writerefused, kind: k}}]}
+  - {eval_time: 0m, alertname: RoostBackupsFail, exp_alerts: []}
+  - {eval_time: 35m, alertname: RoostBackupsFail, exp_alerts: [{exp_labels: {severity: critical, namespace: n, cluster: backupfailing, kind: k}}]}
+  - {eval_time: 1m, alertname: RoostNodeLost, exp_alerts: []}
+  - {eval_time: 5m, alertname: RoostNodeLost, exp_alerts: [{exp_labels: {severity: warning, namespace: n, cluster: c, node: m, zone: z}}]}

@@ -52,7 +52,8 @@ def get(url, timeout=10):
 
 
 def names_in(exposition):
-    return {re.split(r"[{ ]", line, maxsplit=1)[0] for line in exposition.splitlines() if line and not line.startswith("#")}
+    """With the families that have no series while all is well."""
+    return set(re.findall(r"^(?:# TYPE )?([\w:]+)", exposition, re.M))
 
 
 class Roost:
@@ -122,6 +123,20 @@ def test_starrocks_metrics_follow_the_work(roost):
 def test_both_forms_of_the_rules_are_the_same():
     rule = yaml.safe_load((MONITORING / "prometheusrule.yaml").read_text())
     assert rule["spec"] == yaml.safe_load((MONITORING / "rules.yaml").read_text())
+
+
+def test_every_alert_names_its_cluster():
+    """RoostNoLeader concerns all clusters, and without an operator nothing lists them."""
+    for rule in (r for g in yaml.safe_load((MONITORING / "rules.yaml").read_text())["groups"] for r in g["rules"]):
+        if rule["alert"] != "RoostNoLeader":
+            assert rule["annotations"]["summary"].startswith("{{ $labels.namespace }}/{{ $labels.cluster }}"), rule
+            assert all(kept.startswith("namespace, cluster") for kept in re.findall(r"by \((.*?)\)", rule["expr"])), rule
+    engine, operator, _ = yaml.safe_load_all((MONITORING / "monitors.yaml").read_text())
+    assert operator["spec"]["podMetricsEndpoints"][0]["honorLabels"]
+    plain = yaml.safe_load((MONITORING / "prometheus.yaml").read_text())["scrape_configs"][0]["relabel_configs"]
+    for relabelings in plain, *(endpoint["relabelings"] for endpoint in engine["spec"]["podMetricsEndpoints"]):
+        pattern, = (r["regex"] for r in relabelings if "cluster" in (r.get("targetLabel"), r.get("target_label")))
+        assert {re.fullmatch(pattern, f"a-be-{role}")[1] for role in ("fe", "fe-observer", "be", "cn")} == {"a-be"}
 
 
 def test_panels_have_units_and_a_chosen_source():

@@ -171,11 +171,17 @@ def test_names_columns_and_subresources(plane, plane_namespace):
         "phase": "running", "starRocksFeStatus": {"phase": "running"}, "starRocksBeStatus": {"phase": "failed"},
         "starRocksCnStatus": {"phase": "reconciling", "replicas": 1, "selector": "a=b"}, "starRocksFeProxyStatus": {"phase": "running"}})
     plane.set_status(plane_namespace, "starrockswarehouses", "w", {"phase": "running", "reason": "none", "replicas": 2, "selector": "a=b"})
-    header, row = kubectl(plane, plane_namespace, "get", "src")[1].splitlines()
-    assert header.split() == ["NAME", "PHASE", "FESTATUS", "BESTATUS", "CNSTATUS", "FEPROXYSTATUS"]
-    assert row.split() == ["c", "running", "running", "failed", "reconciling", "running"]
-    header, row = kubectl(plane, plane_namespace, "get", "warehouses")[1].splitlines()
-    assert header.split() == ["NAME", "STATUS", "REASON"] and row.split() == ["w", "running", "none"]
+    for kind, name, counts, wide in (("starrocksclusters", "c", {"fe": "3/3", "be": "2/3", "cn": "0/1"},
+                                      {"PHASE": "running", "FESTATUS": "running", "BESTATUS": "failed", "CNSTATUS": "reconciling",
+                                       "FEPROXYSTATUS": "running"}),
+                                     ("starrockswarehouses", "w", {"cn": "1/2"}, {"STATUS": "running", "MESSAGE": "none"})):
+        ready = {"type": "Ready", "status": "False", "reason": "NotAlive", "lastTransitionTime": "2020-01-01T00:00:00Z"}
+        plane.kubectl("-n", plane_namespace, "patch", kind, name, "--subresource=status", "--type=merge",
+                      "-p", json.dumps({"status": {"conditions": [ready], "summary": {"reason": "NotAlive", **counts}}}))
+        usual = {"NAME": name, "READY": "False", "REASON": "NotAlive"} | {role.upper(): count for role, count in counts.items()}
+        for flags, expected in ((), usual), (("-o", "wide"), usual | wide):
+            header, row = kubectl(plane, plane_namespace, "get", kind, *flags)[1].splitlines()
+            assert {column: cell for column, cell in zip(header.split(), row.split(), strict=True) if column != "AGE"} == expected
 
     for kind, path in (("starrocksclusters/c", ("starRocksCnSpec",)), ("starrockswarehouses/w", ("template",))):
         scale = json.loads(plane.kubectl("get", "--raw", f"/apis/starrocks.com/v1/namespaces/{plane_namespace}/{kind}/scale"))

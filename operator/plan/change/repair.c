@@ -9,6 +9,8 @@
 #define REVISION "metadata.labels.controller-revision-hash"
 
 enum { PROBE_PATIENCE_MS = 120 * 1000 };
+/* A new FE leader has heard from all BEs by then. */
+enum { LOST_PATIENCE_MS = 30 * 1000 };
 
 static bool is_broken(const struct step *s, const json_t *pod)
 {
@@ -106,4 +108,27 @@ const json_t *step_pod_to_repair(struct step *s, enum model_role role, const jso
 		}
 	}
 	return best && gains(s, role, live, &r, best) ? best : NULL;
+}
+
+const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
+{
+	const json_t *rows = json_object_get(step_fe(s), "backends"), *best = NULL;
+	const int64_t since =
+		step_time_of(step_condition(s->m->cr, "BackendLost"), "lastTransitionTime");
+	if (since < 0 || s->now_ms - since < LOST_PATIENCE_MS ||
+	    !rollout_of(s, MODEL_BE, live).settled)
+		return NULL;
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		const int64_t ordinal = step_ordinal(s, MODEL_BE, pod);
+		if (ordinal < 0)
+			continue;
+		/* A template that has not brought its BEs back goes no further. */
+		if (!step_is_stale(pod, live) &&
+		    !step_sees_alive(s, pod, step_row_of(s, rows, data_text(pod, "metadata.name"))))
+			return NULL;
+		if (step_is_stale(pod, live) && step_fe_lost(s, pod) &&
+		    (!best || ordinal > step_ordinal(s, MODEL_BE, best)))
+			best = pod;
+	}
+	return best && !step_window_waits(s, live) ? best : NULL;
 }

@@ -10,5 +10,7 @@ const json_t *step_pod_to_repair(struct step *s, enum model_role role, const jso
 bool step_has_broken_pod(const struct step *s, enum model_role role);
 /* Whether the wanted image is the one that all ready pods run, while another pod is broken. */
 bool step_undoes_image(const struct step *s, enum model_role role);
+/* An outdated BE that is ready but lost to the FE. It serves no replica, so its restart need not wait for healthy tablets. */
+const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live);
 
 #endif

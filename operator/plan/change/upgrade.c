@@ -401,6 +401,8 @@ static void restart_next(struct step *s, enum model_role role, const json_t *liv
 	step_requeue(s, STEP_MS);
 	step_ask(s, ASK_SOON_MS);
 	const json_t *victim = step_pod_to_repair(s, role, live);
+	if (!victim && role == MODEL_BE)
+		victim = step_lost_backend_to_repair(s, live);
 	if (!victim)
 		victim = spare_pod(s, role, live);
 	if (!victim)

@@ -167,6 +167,17 @@ static void draining(struct step *s, const char *pod, const json_t *row, int64_t
 		          (long long)tablets, buf_cstr(&tables));
 }
 
+/* A decommission would take a live replica from tablets that already lack one. A dead BE has none to take. */
+static bool tablets_allow(struct step *s, const char *pod, const json_t *row)
+{
+	const int64_t n = data_get_int(step_fe(s), "under_replicated", 0);
+	if (n <= 0 || !data_get_bool(row, "alive", false))
+		return true;
+	step_wait(s, "%s is decommissioned once %lld under-replicated tablets are repaired", pod,
+	          (long long)n);
+	return false;
+}
+
 /* What the last one must go through; true: it may leave. */
 static bool may_leave(struct step *s, const json_t *rows, const char *pod)
 {
@@ -186,10 +197,11 @@ static bool may_leave(struct step *s, const json_t *rows, const char *pod)
 	}
 	int64_t tablets = data_get_int(row, "tablets", -1);
 	if (!data_get_bool(row, "decommissioned", false)) {
+		s->change.want_health = true;
 		if (staying(rows, row) == 0) {
 			step_trouble(s, "BeScaleInRefused",
 			             "%s cannot be decommissioned: no other backend is alive", pod);
-		} else if (enough_stay(s, pod, rows, row)) {
+		} else if (enough_stay(s, pod, rows, row) && tablets_allow(s, pod, row)) {
 			step_wait(s, "%s is to be decommissioned", pod);
 			step_intent(s, "decommission", row);
 		}
@@ -203,6 +215,37 @@ static bool may_leave(struct step *s, const json_t *rows, const char *pod)
 	return false;
 }
 
+int64_t step_stray_backend(const struct step *s)
+{
+	const int64_t want = s->m->part[MODEL_BE].replicas;
+	autofree char *prefix = xasprintf("%s-be-", s->m->name);
+	autofree char *domain = xasprintf("%s-be-search.%s.", s->m->name, s->m->ns);
+	int64_t highest = -1;
+	DATA_EACH(row, json_object_get(step_fe(s), "backends")) {
+		struct str rest = str_of(data_text(row, "host")), label;
+		int64_t ordinal = -1;
+		if (data_get_bool(row, "alive", true) || !str_split(&rest, '.', &label) ||
+		    !str_starts(label, prefix) || !str_starts(rest, domain))
+			continue;
+		autofree char *pod = str_dup(label);
+		if (str_to_i64(str_of(pod + strlen(prefix)), &ordinal) == 0 && ordinal >= want &&
+		    ordinal >= step_live_replicas(s, MODEL_BE, want) && ordinal > highest &&
+		    !step_pod_named(s, pod))
+			highest = ordinal;
+	}
+	return highest;
+}
+
+/* It leaves like any other BE, so it is dropped only when all its tablets have been copied. */
+static void retire_stray(struct step *s, const json_t *rows)
+{
+	const int64_t ordinal = step_stray_backend(s);
+	if (ordinal < 0)
+		return;
+	autofree char *pod = xasprintf("%s-be-%lld", s->m->name, (long long)ordinal);
+	(void)may_leave(s, rows, pod);
+}
+
 int64_t step_be_replicas(struct step *s)
 {
 	int64_t want = s->m->part[MODEL_BE].replicas;
@@ -213,6 +256,7 @@ int64_t step_be_replicas(struct step *s)
 	if (want >= have) {
 		if (rows)
 			cancel_decommissions(s, rows, want);
+		retire_stray(s, rows);
 		return want;
 	}
 	/* Listing a BE's tables scans the metadata of all tablets, so it is done less often. */

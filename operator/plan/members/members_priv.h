@@ -39,6 +39,8 @@ struct quorum {
 void step_quorum(const json_t *rows, const json_t *but, struct quorum *q);
 /* Whether another FE takes the leadership of this one over first (handover.c); says so. */
 bool step_hand_over(struct step *s, const char *pod);
+/* Adds an Event if the CN count has changed, and returns the count for the status (cn_changes.c). */
+int64_t step_report_cn_count(struct step *s);
 /* What membership adds to the status; it is spent. */
 void step_members_status(struct step *s, json_t *status);
 
@@ -47,6 +49,8 @@ void step_members_status(struct step *s, json_t *status);
 int64_t step_fe_replicas(struct step *s);
 int64_t step_be_replicas(struct step *s);
 int64_t step_cn_replicas(struct step *s);
+/* The highest ordinal of a dead BE whose pod someone else has scaled away; -1 if there is none. */
+int64_t step_stray_backend(const struct step *s);
 /* Backends that hold no tablets any more, or were never there: whether the BE set may go. */
 bool step_be_removable(struct step *s);
 void step_ghosts(struct step *s);

@@ -17,21 +17,44 @@ spec:
     served: true
     storage: true
     additionalPrinterColumns:
+    - name: Ready
+      type: string
+      jsonPath: '.status.conditions[?(@.type=="Ready")].status'
+    - name: Reason
+      type: string
+      jsonPath: .status.summary.reason
+    - name: FE
+      type: string
+      jsonPath: .status.summary.fe
+    - name: BE
+      type: string
+      jsonPath: .status.summary.be
+    - name: CN
+      type: string
+      jsonPath: .status.summary.cn
+    - name: Age
+      type: date
+      jsonPath: .metadata.creationTimestamp
     - name: Phase
       type: string
       jsonPath: .status.phase
+      priority: 1
     - name: FeStatus
       type: string
       jsonPath: .status.starRocksFeStatus.phase
+      priority: 1
     - name: BeStatus
       type: string
       jsonPath: .status.starRocksBeStatus.phase
+      priority: 1
     - name: CnStatus
       type: string
       jsonPath: .status.starRocksCnStatus.phase
+      priority: 1
     - name: FeProxyStatus
       type: string
       jsonPath: .status.starRocksFeProxyStatus.phase
+      priority: 1
     subresources:
       status: {}
       scale:
@@ -8071,6 +8094,18 @@ spec:
                 type: string
               reason:
                 type: string
+              summary:
+                type: object
+                description: 'Roost: the columns of kubectl get: the most important reason, and the ready and desired pods of each role.'
+                properties:
+                  reason:
+                    type: string
+                  fe:
+                    type: string
+                  be:
+                    type: string
+                  cn:
+                    type: string
               starRocksBeStatus:
                 type: object
                 properties:
@@ -8134,6 +8169,10 @@ spec:
                         type: array
                         items:
                           type: string
+                  desiredReplicas:
+                    type: integer
+                    format: int32
+                    description: 'Roost: the CN count that the last scaling Event reported.'
                   lastScale:
                     type: integer
                     format: int32

@@ -12,17 +12,19 @@ spec:
     - {key: app.kubernetes.io/component, operator: In, values: [fe, fe-observer, be, cn]}
   jobLabel: app.kubernetes.io/component
   podMetricsEndpoints:
-  # The relabelings add the labels by which StarRocks' Kubernetes dashboard selects.
+  # The relabelings add the cluster for the alerts, and the labels by which StarRocks' Kubernetes dashboard selects.
   - port: http-port
     path: /metrics
     interval: 15s
     relabelings:
+    - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], regex: "(.*)-(fe|fe-observer|be|cn)", targetLabel: cluster}
     - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-search"}
     - {sourceLabels: [service], regex: "(.*)-fe(-observer)?-search", targetLabel: app_starrocks_ownerreference_name}
   - port: webserver-port
     path: /metrics
     interval: 15s
     relabelings:
+    - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], regex: "(.*)-(fe|fe-observer|be|cn)", targetLabel: cluster}
     - {sourceLabels: [__meta_kubernetes_pod_label_app_starrocks_ownerreference_name], targetLabel: service, replacement: "${1}-service"}
     - {sourceLabels: [service], regex: "(.*)-..-service", targetLabel: app_starrocks_ownerreference_name}
     - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], targetLabel: app_kubernetes_io_component}
@@ -36,7 +38,8 @@ spec:
   selector: {matchLabels: {app.kubernetes.io/name: roost-operator}}
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
-  - {port: metrics, path: /metrics, interval: 15s}
+  # Its series carry the namespace of their cluster, which must not be renamed exported_namespace.
+  - {port: metrics, path: /metrics, interval: 15s, honorLabels: true}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

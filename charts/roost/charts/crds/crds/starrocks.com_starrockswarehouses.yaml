@@ -21,12 +21,26 @@ spec:
     served: true
     storage: true
     additionalPrinterColumns:
-    - name: status
+    - name: Ready
+      type: string
+      jsonPath: '.status.conditions[?(@.type=="Ready")].status'
+    - name: Reason
+      type: string
+      jsonPath: .status.summary.reason
+    - name: CN
+      type: string
+      jsonPath: .status.summary.cn
+    - name: Age
+      type: date
+      jsonPath: .metadata.creationTimestamp
+    - name: Status
       type: string
       jsonPath: .status.phase
-    - name: reason
+      priority: 1
+    - name: Message
       type: string
       jsonPath: .status.reason
+      priority: 1
     subresources:
       status: {}
       scale:
@@ -2798,6 +2812,18 @@ spec:
                     type: string
               hpaName:
                 type: string
+              summary:
+                type: object
+                description: 'Roost: the columns of kubectl get: the most important reason, and the ready and desired pods of each role.'
+                properties:
+                  reason:
+                    type: string
+                  cn:
+                    type: string
+              desiredReplicas:
+                type: integer
+                format: int32
+                description: 'Roost: the CN count that the last scaling Event reported.'
               lastScale:
                 type: integer
                 format: int32
