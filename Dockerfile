@@ -44,12 +44,13 @@ COPY engine/image/common.sh engine/image/fe_entrypoint.sh engine/image/worker_en
      engine/image/start_fe.sh engine/image/start_worker.sh engine/image/stop.sh /opt/starrocks/scripts/
 COPY --from=programs /out/roost-fe /out/roost-be /out/roost-duck /opt/starrocks/lib/
 COPY --from=programs /out/duckdb/ /opt/starrocks/lib/
-COPY --from=programs /out/copyright.jemalloc /usr/share/doc/roost/copyright.jemalloc
+COPY --from=programs /out/copyright.jemalloc /out/copyright.librdkafka /usr/share/doc/roost/
 COPY NOTICE NOTICE.duckdb LICENSE /usr/share/doc/roost/
 COPY engine/image/fe.conf /opt/starrocks/fe/conf/
 COPY engine/image/be.conf /opt/starrocks/be/conf/
 COPY engine/image/cn.conf /opt/starrocks/cn/conf/
 # COPY keeps the modes of the clone, which a strict umask makes private.
+# OpenShift runs a container as an arbitrary user in group 0.
 RUN cd /opt/starrocks && \
     chmod -R go+rX scripts /usr/share/doc/roost && \
     ln -s scripts/fe_entrypoint.sh fe_entrypoint.sh && \
@@ -60,7 +61,7 @@ RUN cd /opt/starrocks && \
     ln -s ../../scripts/start_fe.sh fe/bin/start_fe.sh && \
     for p in be cn; do ln -s ../../scripts/start_worker.sh $p/bin/start_$p.sh; done && \
     mkdir -p fe/meta be/storage cn/storage && \
-    chown -R 1000:1000 fe/meta be/storage cn/storage fe/log be/log cn/log fe/conf be/conf cn/conf
+    chown -R 1000:0 */meta */storage */log */conf && chmod -R g=u */meta */storage */log */conf
 ENV STARROCKS_ROOT=/opt/starrocks
 WORKDIR /opt/starrocks
 USER 1000:1000
@@ -70,7 +71,7 @@ COPY --from=programs /out/roost /opt/starrocks/lib/
 COPY engine/image/standalone.sh engine/image/standalone.conf /opt/starrocks/scripts/
 USER 0:0
 RUN chmod go+rX /opt/starrocks/scripts/standalone.* && \
-    ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 1000 /data
+    ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 0 -m 775 /data
 USER 1000:1000
 VOLUME /data
 EXPOSE 8030 9030

@@ -48,6 +48,7 @@ O := $(OBJ)/$(VARIANT)
 THIRD := build/third_party
 DUCKDB := $(THIRD)/duckdb
 ROARING := $(THIRD)/croaring
+RDKAFKA := $(THIRD)/rdkafka
 
 ifneq ($(filter aarch64%,$(notdir $(CC)) $(shell uname -m)),)
 # Results must equal those on amd64, where char is signed and a multiplication and an addition are rounded separately.
@@ -76,7 +77,7 @@ CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix
 LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
 LDFLAGS_ALL = -pie -Wl,-z,relro,-z,now,-z,noexecstack $(if $(SAN),-fsanitize=$(SAN) $(LLD)) \
 	-Wl,--as-needed $(LDFLAGS)
-LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lbrotlidec -lexpat -lzip -lrdkafka -ljose -lnghttp2 -lpq -lldap -llber -lseccomp \
+LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -lssl -lcrypto -lz -lzstd -llz4 -lbz2 -lsnappy -lbrotlidec -lexpat -lzip -ljose -lnghttp2 -lpq -lldap -llber -lseccomp \
 	-lpthread -lm
 # The program finds the library beside itself or in build/; only tests know the absolute path, so that two builds of
 # the programs in two folders are the same bytes.
@@ -127,7 +128,8 @@ third_party: deps
 	@tools/third_party
 
 # ---- rules -----------------------------------------------------------------------------------
-third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING))
+third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING)) \
+	$(if $(filter engine/worker/load/kafka%,$<),-isystem $(RDKAFKA))
 compile = $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
 # The system's headers would add a second to each start of make.
 forget_system_headers = sed -i -E '/^\/.*:$$/d; s/ \/([^ \\]|\\.)+//g' $(@:.o=.d)
@@ -148,11 +150,17 @@ else
 endif
 	@$(forget_system_headers)
 
-# A library, so it is built in one way for all variants.
+# Libraries are built in one way for all variants, so that ccache shares their objects.
+define compile_library
+@mkdir -p $(@D)
+@echo "  CC    $<"
+@$(CCACHE) $(CC) -std=gnu17 -O2 $(1) -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
+endef
 $(O)/croaring.o: $(ROARING)/roaring.c
-	@mkdir -p $(@D)
-	@echo "  CC    $<"
-	@$(CCACHE) $(CC) -std=gnu17 -O2 -DNDEBUG -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
+	$(call compile_library,-DNDEBUG)
+RDKAFKA_OBJ := $(patsubst $(RDKAFKA)/librdkafka/%.c,$(O)/rdkafka/%.o,$(wildcard $(RDKAFKA)/librdkafka/*.c $(RDKAFKA)/librdkafka/*/*.c))
+$(O)/rdkafka/%.o: $(RDKAFKA)/librdkafka/%.c tools/rdkafka_config.h
+	$(call compile_library,-w -I. -I$(RDKAFKA)/librdkafka)
 
 # The loops over pages must be vectorized.
 $(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/executor/functions/overloads.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/preagg/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
@@ -167,7 +175,7 @@ $(O)/operator/render/templates.o $(O)/lib/data/tzdata.o $(O)/engine/server/http/
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
 $(O)/liboperator.a: $(call obj,$(OPERATOR_SRC))
 $(O)/libscaler.a: $(call obj,$(SCALER_SRC))
-$(O)/libengine.a: $(call obj,$(ENGINE_SRC))
+$(O)/libengine.a: $(call obj,$(ENGINE_SRC)) $(RDKAFKA_OBJ)
 $(O)/libduck.a: $(call obj,$(DUCK_SRC)) $(O)/croaring.o
 $(ARCHIVES) $(O)/libduck.a:
 	@mkdir -p $(@D)

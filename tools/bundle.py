@@ -65,6 +65,7 @@ def write_licenses(directory: Path, packages: set[str]) -> None:
     shutil.copytree("/usr/share/common-licenses", directory / "common-licenses")
     for name in ("LICENSE", "NOTICE", "NOTICE.duckdb"):
         shutil.copy(ROOT / name, directory)
+    shutil.copy(ROOT / "build/third_party/rdkafka/LICENSES.txt", directory / "copyright.librdkafka")
     rows = output("dpkg-query", "-W", "-f", "${Package} ${source:Package} ${source:Version}\n", *packages).splitlines()
     sources = set()
     for package, source, version in map(str.split, sorted(rows)):

@@ -41,6 +41,7 @@ def test_licenses_cover_direct_indirect_and_static_libraries(top):
     for source in "curl", "nettle", "jemalloc", "xxhash", "ca-certificates":
         assert "opyright" in (top / f"licenses/copyright.{source}").read_text()
         assert f"\n{source}=" in (top / "licenses/SOURCES").read_text()
+    assert "librdkafka" in (top / "licenses/copyright.librdkafka").read_text()
     assert "DuckDB" in (top / "licenses/NOTICE").read_text()
     assert (top / "licenses/common-licenses/LGPL-2.1").exists()
 

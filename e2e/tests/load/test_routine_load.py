@@ -193,6 +193,34 @@ def test_sasl_over_tls_and_privileges(engine, kafka):
     assert "Access denied" in job.reaches("PAUSED")
 
 
+@pytest.mark.parametrize("bits", [256, 512])
+def test_scram(engine, kafka, bits):
+    kafka.add_scram_user(f"SCRAM-SHA-{bits}")
+    job = Job(engine, kafka)
+    job.send("1\ta\t0")
+    job.create(source={"kafka_broker_list": kafka.secure, "property.security.protocol": "SASL_SSL",
+                       "property.ssl.ca.pem": kafka.certificate, "property.sasl.mechanism": f"SCRAM-SHA-{bits}",
+                       "property.sasl.username": "app", "property.sasl.password": PASSWORD})
+    job.has((1, "a"))
+
+
+def test_a_client_certificate_from_an_intermediate_ca(engine, kafka):
+    key, chain = kafka.client_chain()
+    job = Job(engine, kafka)
+    job.send("1\ta\t0")
+    job.create(source={"kafka_broker_list": kafka.mutual, "property.security.protocol": "SSL", "property.ssl.ca.pem": kafka.certificate,
+                       "property.ssl.certificate.pem": chain, "property.ssl.key.pem": key})
+    job.has((1, "a"))
+
+
+@pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
+def test_compressed_batches(engine, kafka, codec):
+    job = Job(engine, kafka)
+    kafka.produce(job.topic, [f"{k}\tv\t0" for k in range(100)], codec=codec)
+    job.create()
+    job.has(*((k, "v") for k in range(100)))
+
+
 def numbered(*keys):
     return [f"{k}\tv\t0" for k in keys]
 

@@ -1,4 +1,4 @@
-"""A real Kafka broker on loopback, with a plain listener and one for SASL over TLS."""
+"""A real Kafka broker on loopback, with a plain listener, one for SASL over TLS and one for client certificates."""
 import json
 import pathlib
 import subprocess
@@ -8,11 +8,12 @@ from engine_fixture import PATIENCE, REPO, free_ports
 from kafka_services import Services
 
 PASSWORD = "broker-pass"
+JAVA = "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"
 SETTINGS = """process.roles=broker,controller
 node.id=1
 controller.quorum.voters=1@{2}
-listeners=PLAINTEXT://{0},SASL_SSL://{1},CONTROLLER://{2}
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+listeners=PLAINTEXT://{0},SASL_SSL://{1},SSL://{3},CONTROLLER://{2}
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,SSL:SSL,CONTROLLER:PLAINTEXT
 controller.listener.names=CONTROLLER
 log.dirs={folder}/data
 log.cleaner.dedupe.buffer.size=4194304
@@ -22,7 +23,12 @@ initial.broker.registration.timeout.ms=600000
 auto.create.topics.enable=false
 ssl.keystore.type=PEM
 ssl.keystore.location={folder}/both.pem
-sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+ssl.truststore.type=PEM
+ssl.truststore.location={folder}/ca.pem
+listener.name.ssl.ssl.client.auth=required
+sasl.enabled.mechanisms=PLAIN,OAUTHBEARER,SCRAM-SHA-256,SCRAM-SHA-512
+listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 listener.name.sasl_ssl.oauthbearer.connections.max.reauth.ms=3600000
 listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class=Tokens
 listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
@@ -40,20 +46,21 @@ class Kafka:
     def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
         self.jars = subprocess.check_output([REPO / "e2e/tools/drivers", "kafka"], text=True).strip() + "/kafka"
-        self.plain, self.secure, controller, second = (f"127.0.0.1:{port}" for port in free_ports(4))
+        self.plain, self.secure, self.mutual, controller, second = (f"127.0.0.1:{port}" for port in free_ports(5))
         subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=127.0.0.1", "-addext",
                         "subjectAltName=IP:127.0.0.1", "-keyout", "key.pem", "-out", "ca.pem"], cwd=folder, check=True, capture_output=True)
         self.certificate = (folder / "ca.pem").read_text()
         (folder / "both.pem").write_text((folder / "key.pem").read_text() + self.certificate)
         self.services = Services()
-        settings = SETTINGS.format(self.plain, self.secure, controller, folder=folder, password=PASSWORD, services=self.services.url)
+        settings = SETTINGS.format(self.plain, self.secure, controller, self.mutual, folder=folder, password=PASSWORD,
+                                   services=self.services.url)
         (folder / "broker.properties").write_text(settings)
         (folder / "second.properties").write_text(settings + SECOND.format(second))
         self.start()
 
     def start(self) -> None:
         self.process = subprocess.Popen(
-            ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{self.jars}/*:{self.jars}/classes", "Broker",
+            [*JAVA, "-cp", f"{self.jars}/*:{self.jars}/classes", "Broker",
              "broker.properties", "data", self.plain], cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def kill(self) -> None:
@@ -63,6 +70,19 @@ class Kafka:
     def admin(self, verb: str, topic: str, n: int = 0) -> None:
         print(verb, topic, n, file=self.process.stdin, flush=True)
         assert "done\n" in (self.process.stdout or ()), "the broker has ended"
+
+    def add_scram_user(self, mechanism: str) -> None:
+        subprocess.run([*JAVA, "-cp", f"{self.jars}/*", "kafka.admin.ConfigCommand", "--bootstrap-server", self.plain, "--alter",
+                        "--user", "app", "--add-config", f"{mechanism}=[password={PASSWORD}]"], check=True, timeout=PATIENCE)
+
+    def client_chain(self) -> tuple[str, str]:
+        """A key, and its certificate followed by that of an intermediate CA. The broker trusts only the root."""
+        for name, issuer, issuer_key in ("middle", "ca.pem", "key.pem"), ("client", "middle.pem", "middle.key"):
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                            "-subj", f"/CN={name}", "-CA", issuer, "-CAkey", issuer_key, "-keyout", f"{name}.key", "-out", f"{name}.pem"],
+                           cwd=self.folder, check=True, capture_output=True)
+        key, client, middle = ((self.folder / name).read_text() for name in ("client.key", "client.pem", "middle.pem"))
+        return key, client + middle
 
     def topic(self, partitions: int = 1) -> str:
         name = f"t{uuid.uuid4().hex[:8]}"
@@ -82,6 +102,6 @@ class Kafka:
         subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", "0", "-D", "<end>", "-K", "=", "-Z", "-X", "max.in.flight=1"],
                        input=b"".join(b"key=" + m + b"<end>" for m in messages), check=True, timeout=PATIENCE)
 
-    def produce(self, topic: str, lines: list[str], partition: int = 0, idempotent: bool = True) -> None:
-        subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", str(partition), "-X", f"enable.idempotence={idempotent}"],
-                       input="\n".join(lines) + "\n", text=True, check=True, timeout=PATIENCE)
+    def produce(self, topic: str, lines: list[str], partition: int = 0, idempotent: bool = True, codec: str = "none") -> None:
+        subprocess.run(["kcat", "-P", "-b", self.plain, "-t", topic, "-p", str(partition), "-X", f"enable.idempotence={idempotent}",
+                        "-z", codec], input="\n".join(lines) + "\n", text=True, check=True, timeout=PATIENCE)

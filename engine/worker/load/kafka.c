@@ -243,8 +243,6 @@ static int drain_queue(struct consumer *c)
 		previous = m;
 	}
 	release_message(c, previous, NULL);
-	if (n)
-		node_kafka_wake(&c->reader);
 	return n;
 }
 

@@ -1,4 +1,4 @@
-/* Anchors take the place of topic IDs (KIP-516), which librdkafka 2.0 does not report. They also reveal a truncated log. */
+/* Anchors take the place of topic IDs (KIP-516), which librdkafka's consumer does not report. They also reveal a truncated log. */
 #include "engine/worker/load/kafka_priv.h"
 
 struct node_kafka_anchor node_kafka_anchor_of(const rd_kafka_message_t *m)
@@ -22,16 +22,6 @@ static rd_kafka_resp_err_t record(struct node_kafka_anchor *a, const rd_kafka_me
 	return ended || node_kafka_out_of_range(m) ? RD_KAFKA_RESP_ERR_NO_ERROR : m->err;
 }
 
-/* One record batch can fill the queue, which suspends fetching. The first poll discards those of stopped partitions. */
-static rd_kafka_message_t *next_message(struct node_kafka_client *c)
-{
-	rd_kafka_message_t *m = rd_kafka_consume_queue(c->queue, 0);
-	if (m)
-		return m;
-	node_kafka_wake(c);
-	return rd_kafka_consume_queue(c->queue, NODE_KAFKA_POLL_MS);
-}
-
 int node_kafka_sample(struct node_kafka_client *c, struct node_kafka_anchor *all, size_t n,
                       struct deadline by, struct err *err)
 {
@@ -46,7 +36,7 @@ int node_kafka_sample(struct node_kafka_client *c, struct node_kafka_anchor *all
 		left += all[i].wanted;
 	}
 	while (left && !code && !deadline_passed(by)) {
-		rd_kafka_message_t *m = next_message(c);
+		rd_kafka_message_t *m = rd_kafka_consume_queue(c->queue, NODE_KAFKA_POLL_MS);
 		if (!m)
 			continue;
 		if ((size_t)m->partition < n && all[m->partition].wanted) {

@@ -26,11 +26,12 @@ static int client_open(struct node_kafka_client *c, const json_t *request, struc
 	char why[ERR_MSG_MAX] = "";
 	bool valid = true;
 	/* A queued message costs some 300 bytes beyond its size, so the queue is short and batches collect on disk. */
-	json_t *config = c->config = json_pack(
-		"{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "client.id", "roost",
-		"enable.auto.commit", "false", "auto.commit.enable", "false", "auto.offset.reset",
-		"error", "enable.partition.eof", "true", "fetch.wait.max.ms", "100",
-		"queued.min.messages", "8192", "queued.max.messages.kbytes", "4096",
+	_cleanup_json_ json_t *config = json_pack(
+		"{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "client.id",
+		"roost", "enable.auto.commit", "false", "auto.commit.enable", "false",
+		"auto.offset.reset", "error", "enable.partition.eof", "true", "fetch.wait.max.ms",
+		"100", "queued.min.messages", "8192", "queued.max.messages.kbytes", "4096",
+		"fetch.queue.backoff.ms", "2", "enable.metrics.push", "false",
 		"reconnect.backoff.max.ms", "1000", "log_level", "0");
 	json_object_update_new(config, json_deep_copy(json_object_get(request, "config")));
 	set_default_ca(config);
@@ -40,8 +41,6 @@ static int client_open(struct node_kafka_client *c, const json_t *request, struc
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
 	rd_kafka_conf_set_opaque(conf, c);
 	rd_kafka_conf_set_error_cb(conf, on_error);
-	(void)rd_kafka_conf_set(conf, "fetch.queue.backoff.ms", "10", NULL,
-	                        0); /* since librdkafka 2.2 */
 	for (void *at = json_object_iter(config); valid && at;
 	     at = json_object_iter_next(config, at))
 		valid = rd_kafka_conf_set(conf, json_object_iter_key(at),
@@ -67,14 +66,6 @@ int node_kafka_failed(struct node_kafka_client *c, rd_kafka_resp_err_t code, str
 	               c->failure.code ? c->failure.msg : rd_kafka_err2str(code));
 }
 
-/* After its queue was full, librdkafka 2.0 sleeps for up to a second. Setting the same credentials wakes it without a request. */
-void node_kafka_wake(struct node_kafka_client *c)
-{
-	rd_kafka_error_destroy(rd_kafka_sasl_set_credentials(
-		c->handle, data_str(json_object_get(c->config, "sasl.username")).p,
-		data_str(json_object_get(c->config, "sasl.password")).p));
-}
-
 int node_kafka_connect(struct node_kafka_client *c, const json_t *request, struct err *err)
 {
 	const json_t *login = json_object_get(request, "login");
@@ -95,7 +86,6 @@ void node_kafka_close(struct node_kafka_client *c)
 		rd_kafka_topic_destroy(c->topic);
 	if (c->handle)
 		rd_kafka_destroy(c->handle);
-	json_decref(c->config);
 }
 
 bool node_kafka_out_of_range(const rd_kafka_message_t *m)

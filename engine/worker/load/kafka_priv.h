@@ -16,7 +16,6 @@ struct node_kafka_client {
 	rd_kafka_t *handle;
 	rd_kafka_topic_t *topic;
 	rd_kafka_queue_t *queue;
-	json_t *config;
 	bool samples;          /* it reads single messages; set before connecting */
 	struct deadline renew; /* of its token */
 	struct err failure;    /* the last one that librdkafka reported */
@@ -26,7 +25,6 @@ struct node_kafka_client {
 int node_kafka_connect(struct node_kafka_client *c, const json_t *request, struct err *err);
 void node_kafka_close(struct node_kafka_client *c);
 int node_kafka_failed(struct node_kafka_client *c, rd_kafka_resp_err_t code, struct err *err);
-void node_kafka_wake(struct node_kafka_client *c);
 bool node_kafka_out_of_range(const rd_kafka_message_t *m);
 int node_kafka_watermarks(struct node_kafka_client *c, const json_t *request, json_t *answer,
                           struct err *err);
