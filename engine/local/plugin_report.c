@@ -56,14 +56,28 @@ static void add_file(struct report *r, const char *name, const char *ending, str
 	json_object_set_new(r->files, file, json_stringn_nocheck(text.p, text.len));
 }
 
-static void add_logs(struct report *r, const char *pod)
+/* kubectl's default is the first container, which can be a mesh's proxy. */
+static const char *main_container(const json_t *pod)
 {
+	static const char *const names[] = { "fe", "be", "cn", "nginx" };
+	DATA_EACH(container, data_get(pod, "spec.containers"))
+		for (size_t i = 0; i < ARRAY_LEN(names); i++)
+			if (data_is(container, "name", names[i]))
+				return names[i];
+	return "";
+}
+
+static void add_logs(struct report *r, const json_t *object)
+{
+	const char *pod = data_text(object, "metadata.name"), *container = main_container(object);
 	_cleanup_buf_ struct buf log = BUF_INIT(LOCAL_OUTPUT_MAX);
 	struct err err = ERR_INIT;
-	int rc = local_kubectl(r->p, LOCAL_ARGS("logs", "--tail=5000", pod), NULL, &log, &err);
+	int rc = local_kubectl(r->p, LOCAL_ARGS("logs", "--tail=5000", pod, "-c", container), NULL,
+	                       &log, &err);
 	add_file(r, pod, ".log", rc < 0 ? str_of(err.msg) : buf_str(&log));
-	if (local_kubectl(r->p, LOCAL_ARGS("logs", "--tail=5000", "--previous", pod), NULL, &log,
-	                  &err) == 0)
+	if (local_kubectl(r->p,
+	                  LOCAL_ARGS("logs", "--tail=5000", "--previous", pod, "-c", container),
+	                  NULL, &log, &err) == 0)
 		add_file(r, pod, ".previous.log", buf_str(&log));
 }
 
@@ -94,7 +108,7 @@ static void add_objects(struct report *r, const char *kind)
 	DATA_EACH(object, data_get(list, "items"))
 		if (belongs(r, object) && json_array_append(ours, object) == 0 &&
 		    strcmp(kind, "pods") == 0)
-			add_logs(r, data_text(object, "metadata.name"));
+			add_logs(r, object);
 	scrub(r, ours);
 	autofree char *text = json_dumps(ours, JSON_INDENT(2));
 	add_file(r, kind, ".json", str_of(text));

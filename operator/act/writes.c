@@ -5,6 +5,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/observe/metrics.h"
 #include "operator/act/release.h"
 #include "operator/act/run_priv.h"
@@ -121,26 +122,13 @@ static int apply_any(struct worker *w, const struct kube_ref *ref, const json_t 
 	return kube_apply(w->kube, ref, ACT_MANAGER, object, ret, err);
 }
 
-/* The image of the container that a set is named after, or of whatever is called so in the answer. */
-static const char *image_of(const json_t *object, const char *container)
-{
-	size_t i;
-	const json_t *c;
-	json_array_foreach(data_get(object, "spec.template.spec.containers"), i, c)
-	{
-		const char *name = data_get_str(c, "name");
-		if (container && name && strcmp(name, container) == 0)
-			return data_get_str(c, "image");
-	}
-	return NULL;
-}
-
 /* What was asked for and what the server made of it, as digests; and the image where a webhook changed it. */
 static json_t *remembered(const json_t *object, const json_t *live)
 {
 	char desired_digest[17], live_digest[17];
-	const char *main = data_get_str(object, "spec.template.spec.containers.0.name");
-	const char *asked = image_of(object, main), *got = image_of(live, main);
+	/* An FE's, BE's or CN's container is named after its component. */
+	const char *main = data_text(object, "metadata.labels.app\\.kubernetes\\.io/component");
+	const char *asked = model_set_image(object, main), *got = model_set_image(live, main);
 	bool same = !asked || !got || strcmp(asked, got) == 0;
 	step_desired_digest(object, desired_digest);
 	step_live_digest(object, live, live_digest);

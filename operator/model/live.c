@@ -5,6 +5,30 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
+static const json_t *named(const json_t *list, const char *name)
+{
+	DATA_EACH(item, list)
+		if (data_is(item, "name", name))
+			return item;
+	return NULL;
+}
+
+const json_t *model_container(const json_t *pod_spec, const char *name)
+{
+	return named(data_get(pod_spec, "containers"), name);
+}
+
+const json_t *model_variable(const json_t *pod_spec, const char *container, const char *name)
+{
+	return named(data_get(model_container(pod_spec, container), "env"), name);
+}
+
+const char *model_set_image(const json_t *set, const char *container)
+{
+	return data_get_str(model_container(data_get(set, "spec.template.spec"), container),
+	                    "image");
+}
+
 bool model_pod_claims(const json_t *pod, const char *host, int64_t now_ms)
 {
 	const char *ip = data_get_str(pod, "status.podIP");

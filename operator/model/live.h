@@ -9,6 +9,13 @@
 
 #include <jansson.h>
 
+/* A mesh's proxy can precede any container, so find one by its name, never by its position. Borrowed, or NULL. */
+const json_t *model_container(const json_t *pod_spec, const char *name);
+/* The entry of that container's env. Borrowed, or NULL. */
+const json_t *model_variable(const json_t *pod_spec, const char *container, const char *name);
+/* The image of that container in a StatefulSet or Deployment. Borrowed, or NULL. */
+const char *model_set_image(const json_t *set, const char *container);
+
 /* Whether a pod is, or may be, the node of that host at that time. */
 bool model_pod_claims(const json_t *pod, const char *host, int64_t now_ms);
 

@@ -53,7 +53,12 @@ static void add_fated(json_t *w, const char *role, const char *name, int image, 
 	add_pod(w, role, name, name, fate == READY);
 	json_t *pod = pod_of(w, name);
 	data_set(pod, "metadata.labels.controller-revision-hash", json_string(images[image]));
-	data_set(pod, "spec.containers", json_pack("[{s:s}]", "image", images[image]));
+	autofree char *set =
+		xasprintf("%s/c-%s", strcmp(role, "cn") ? "StatefulSet" : "Deployment", role);
+	data_set(pod, "spec", json_deep_copy(data_get(object_of(w, set), "spec.template.spec")));
+	data_set(pod, "spec.containers.0.image", json_string(images[image]));
+	json_array_insert_new(data_get(pod, "spec.containers"), 0,
+	                      parse("{\"name\":\"mesh-proxy\",\"image\":\"proxy\"}"));
 	if (fate == BROKEN)
 		data_set(pod, "status.containerStatuses",
 		         parse("[{\"state\":{\"waiting\":{\"reason\":\"ErrImageNeverPull\"}}}]"));

@@ -19,7 +19,7 @@ KUBECTL = """#!/bin/bash
 case "$*" in
   *port-forward*service/c-fe-service\\ :query) port={query} ;;
   *port-forward*service/c-fe-service\\ :http) port={http} ;;
-  *\\ logs\\ *) exec echo 'a log line with plum-root and plum-conf' ;;
+  *\\ logs\\ *-c\\ fe*) exec echo 'a log line with plum-root and plum-conf' ;;
   *) exec {real} "$@" ;;
 esac
 echo "Forwarding from 127.0.0.1:$port -> 1"
@@ -59,7 +59,8 @@ def test_load_sql_status_and_report(plane, plane_namespace, plugin, tmp_path):
     objects = (("Secret", "root", {"stringData": {"password": "plum-root"}}),
                ("ConfigMap", "conf", {"data": {"fe.conf": "aws_s3_secret_key = plum-conf\n# plum\nqe_max_connection = 9"}}),
                ("ServiceAccount", "default", {}),
-               ("Pod", "c-fe-0", {"spec": {"containers": [{"name": "fe", "image": "i", "args": ["plum"]}]}}))
+               ("Pod", "c-fe-0", {"spec": {"containers": [{"name": "proxy", "image": "i"},
+                                                          {"name": "fe", "image": "i", "args": ["plum"]}]}}))
     plane.apply([cr(plane_namespace, rootPasswordSecret={"name": "root"}, starRocksFeSpec=fe, starRocksBeSpec=part()),
                  *({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **rest} for kind, name, rest in objects)],
                 plane_namespace)

@@ -4,6 +4,7 @@
 
 #include "lib/data/json.h"
 #include "lib/kube/login.h"
+#include "operator/model/live.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/everyday/root.h"
 
@@ -26,14 +27,7 @@ bool step_image_changes(const struct step *s, enum model_role role)
 
 const json_t *step_running_variable(const struct step *s, enum model_role role, const char *name)
 {
-	DATA_EACH(container, data_get(step_running_spec(s, role), "containers")) {
-		if (!data_is(container, "name", MODEL_ROLE_NAME[role]))
-			continue;
-		DATA_EACH(variable, data_get(container, "env"))
-			if (data_is(variable, "name", name))
-				return variable;
-	}
-	return NULL;
+	return model_variable(step_running_spec(s, role), MODEL_ROLE_NAME[role], name);
 }
 
 /* An earlier operator may have begun the rollout of the new image, during `helm upgrade`. Such pods catch up when TLS begins. */

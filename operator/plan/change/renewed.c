@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/plan/step_priv.h"
 
 #define MADE "metadata.annotations.roost\\.io/made"
@@ -89,12 +90,10 @@ static void digests(const struct step *s, enum model_role role, const json_t *de
 	snprintf(made, 34, "%s.%s", from, template);
 }
 
-static const json_t *password_variable(const json_t *set)
+static const json_t *password_variable(const json_t *set, enum model_role role)
 {
-	DATA_EACH(variable, data_get(set, "spec.template.spec.containers.0.env"))
-		if (data_is(variable, "name", "MYSQL_PWD"))
-			return variable;
-	return NULL;
+	return model_variable(data_get(set, "spec.template.spec"), MODEL_ROLE_NAME[role],
+	                      "MYSQL_PWD");
 }
 
 /* Adding rootPasswordSecret is no change to pods that already read that Secret, or need none. A chart upgrade does this. */
@@ -102,7 +101,7 @@ static bool only_names_password(const struct step *s, enum model_role role, cons
                                 const json_t *desired)
 {
 	char made[34];
-	const json_t *has = password_variable(live), *gets = password_variable(desired);
+	const json_t *has = password_variable(live, role), *gets = password_variable(desired, role);
 	if ((has || gets) && !json_equal(has, gets))
 		return false;
 	digests(s, role, desired, "rootPasswordSecret", made);

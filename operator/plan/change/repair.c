@@ -4,6 +4,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/plan/everyday/lost.h"
 
 #define REVISION "metadata.labels.controller-revision-hash"
@@ -38,7 +39,9 @@ bool step_undoes_image(const struct step *s, enum model_role role)
 	DATA_EACH(pod, json_object_get(s->world, "pods")) {
 		if (step_pod_role(s, pod) != role || !step_pod_ready(pod))
 			continue;
-		if (!data_is(pod, "spec.containers.0.image", s->m->part[role].image))
+		const json_t *container =
+			model_container(data_get(pod, "spec"), MODEL_ROLE_NAME[role]);
+		if (!data_is(container, "image", s->m->part[role].image))
 			return false;
 		runs = true;
 	}

@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/data/quantity.h"
+#include "operator/model/live.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/change/repair.h"
@@ -60,15 +61,8 @@ static const char *asked_image(const struct step *s, const json_t *live, const c
 const char *step_live_image(const struct step *s, enum model_role role)
 {
 	const json_t *live = step_live(s, RENDER_ROLE_SET(role));
-	size_t i;
-	const json_t *c;
-	json_array_foreach(data_get(live, "spec.template.spec.containers"), i, c)
-	{
-		const char *name = data_get_str(c, "name");
-		if (name && strcmp(name, MODEL_ROLE_NAME[role]) == 0)
-			return asked_image(s, live, data_get_str(c, "image"));
-	}
-	return NULL;
+	const char *image = model_set_image(live, MODEL_ROLE_NAME[role]);
+	return image ? asked_image(s, live, image) : NULL;
 }
 
 static bool observed(const json_t *live)

@@ -4,29 +4,16 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/plan/step_priv.h"
 
 /* ---- disaster recovery: one FE restores from the snapshot, and everything else waits for it ---- */
 static bool restored(const struct step *s, const json_t *pod)
 {
-	size_t i, j;
-	const json_t *c, *e;
 	autofree char *generation = xasprintf("%lld", (long long)s->m->dr.generation);
-	json_array_foreach(data_get(pod, "spec.containers"), i, c)
-	{
-		const char *container = data_get_str(c, "name");
-		if (!container || strcmp(container, "fe") != 0)
-			continue;
-		json_array_foreach(json_object_get(c, "env"), j, e)
-		{
-			const char *name = data_get_str(e, "name");
-			const char *value = data_get_str(e, "value");
-			if (name && value && strcmp(name, "RESTORE_CLUSTER_GENERATION") == 0 &&
-			    strcmp(value, generation) == 0)
-				return step_pod_ready(pod);
-		}
-	}
-	return false;
+	const json_t *variable =
+		model_variable(data_get(pod, "spec"), "fe", "RESTORE_CLUSTER_GENERATION");
+	return data_is(variable, "value", generation) && step_pod_ready(pod);
 }
 
 /* Every FE pod there is must be one that restored this generation: an old one may still be ready. */

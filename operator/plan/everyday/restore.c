@@ -1,15 +1,13 @@
 #include "operator/plan/everyday/restore.h"
 
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 
 enum { ASK_MS = 2000 };
 
 static bool has_variable(const json_t *pod)
 {
-	DATA_EACH(variable, data_get(pod, "spec.containers.0.env"))
-		if (data_is(variable, "name", "ROOST_AWAIT_RESTORE"))
-			return true;
-	return false;
+	return model_variable(data_get(pod, "spec"), "fe", "ROOST_AWAIT_RESTORE") != NULL;
 }
 
 bool step_fe_may_await_restore(const json_t *world)

@@ -1,3 +1,4 @@
+#include "operator/plan/everyday/restore.h"
 #include "operator/plan/testworld.h"
 
 #define ANNOTATION "cr.metadata.annotations.roost\\.io/await-restore"
@@ -70,12 +71,24 @@ static void an_offline_cluster_needs_no_window(void **unused)
 	assert_false(gates(reconcile(w)));
 }
 
+static void a_proxy_may_precede_the_fe(void **unused)
+{
+	(void)unused;
+	_cleanup_json_ json_t *w = start(ANNOTATION, "\"r\"");
+	json_t *containers =
+		json_deep_copy(data_get(reconcile(w), "spec.template.spec.containers"));
+	json_array_insert_new(containers, 0, parse("{\"name\":\"mesh-proxy\"}"));
+	data_set(pod_of(w, "c-fe-0"), "spec.containers", containers);
+	assert_true(step_fe_may_await_restore(w));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_annotation_closes_a_new_cluster),
 		cmocka_unit_test(the_annotation_restarts_no_running_cluster),
 		cmocka_unit_test(an_offline_cluster_needs_no_window),
+		cmocka_unit_test(a_proxy_may_precede_the_fe),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

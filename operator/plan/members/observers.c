@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/plan/change/level.h"
 
 enum { ASK_SOON_MS = 1000, DNS_PATIENCE_MS = 120000 };
@@ -175,19 +176,6 @@ static int64_t replicas(struct step *s, const json_t *live)
 }
 
 /* ---- change: observers, then followers, then the leader ---- */
-static const char *image_of(const json_t *set)
-{
-	size_t i;
-	const json_t *c;
-	json_array_foreach(data_get(set, "spec.template.spec.containers"), i, c)
-	{
-		const char *name = data_get_str(c, "name");
-		if (name && strcmp(name, "fe") == 0)
-			return data_get_str(c, "image");
-	}
-	return NULL;
-}
-
 static bool settled(const json_t *live, int64_t n)
 {
 	return data_get_int(live, "status.observedGeneration", -1) >=
@@ -204,7 +192,8 @@ static bool settled(const json_t *live, int64_t n)
 bool step_observers_first(struct step *s)
 {
 	const json_t *live = step_live(s, RENDER_OBSERVER_SET);
-	const char *theirs = image_of(live), *fe = image_of(step_live(s, RENDER_FE_SET));
+	const char *theirs = model_set_image(live, "fe"),
+		   *fe = model_set_image(step_live(s, RENDER_FE_SET), "fe");
 	const char *want = s->m->part[MODEL_FE].image;
 	int64_t n = data_get_int(live, "spec.replicas", 0);
 	if (!live || n == 0 || !s->fe_was_up || s->everyday.hibernating || !fe || !theirs ||
