@@ -43,6 +43,7 @@ struct program {
 	struct act_scale *scale;
 	struct act_untaint *untaint;
 	struct act *act;
+	bool knows_platform, openshift;
 	atomic_bool ready, writing; /* writing: act is set and stays */
 	_Atomic int64_t beat_ms;    /* the main loop's last round */
 };
@@ -231,6 +232,7 @@ static int start_writing(struct program *p, struct err *err)
 		.serves = serves,
 		.arg = p,
 	};
+	config.options.openshift = p->openshift;
 	struct act_scale_config scale = { .kube = p->kube,
 		                          .url = p->flags.scaler_url,
 		                          .token_file = p->flags.scaler_token,
@@ -287,6 +289,18 @@ static int lead(struct program *p, struct kube_client *kube, bool led, struct er
 	return held;
 }
 
+/* Reads the discovery document of OpenShift's security API, which every account may read. */
+static void ask_platform(struct program *p, struct kube_client *kube)
+{
+	static const struct kube_kind api = { "security.openshift.io/v1", "APIResourceList", "" };
+	struct err why = ERR_INIT;
+	int rc = kube_get(kube, &(struct kube_ref){ .kind = &api }, NULL, &why);
+	p->openshift = rc == 0;
+	p->knows_platform = rc == 0 || rc == KUBE_NOT_FOUND || rc == KUBE_FORBIDDEN;
+	if (!p->knows_platform)
+		log_warn("could not ask the API server whether it is OpenShift's: %s", why.msg);
+}
+
 static int run(struct program *p, struct kube_client *kube, struct err *err)
 {
 	int64_t began = clock_mono_ms();
@@ -297,6 +311,8 @@ static int run(struct program *p, struct kube_client *kube, struct err *err)
 		atomic_store(&p->beat_ms, clock_mono_ms());
 		if (deadline_passed(next)) {
 			next = deadline_in(LEASE_EVERY_MS);
+			if (!p->knows_platform)
+				ask_platform(p, kube);
 			rc = lead(p, kube, led, err);
 			if (rc < 0)
 				return rc;
@@ -310,7 +326,7 @@ static int run(struct program *p, struct kube_client *kube, struct err *err)
 			log_info("lists=complete after_ms=%lld",
 			         (long long)(clock_mono_ms() - began));
 		}
-		if (led && !p->act && atomic_load(&p->ready))
+		if (led && !p->act && p->knows_platform && atomic_load(&p->ready))
 			rc = start_writing(p, err);
 		/* What a burst of events took goes back to the system. */
 		if (deadline_passed(trim)) {

@@ -81,10 +81,10 @@ static int proxy_pod(const struct model_cluster *m, const struct render_options 
 	const struct model_part *p = &m->proxy;
 	_cleanup_json_ json_t *config = proxy_config(m, options);
 	const char *policy = data_get_str(p->spec, "imagePullPolicy");
-	json_t *pod = json_pack("{s:s, s:s, s:o, s:i}", "image",
+	json_t *pod = json_pack("{s:s, s:s, s:o, s:o*}", "image",
 	                        p->image && *p->image && *p->image != ':' ? p->image : PROXY_IMAGE,
 	                        "pullPolicy", policy && *policy ? policy : "IfNotPresent", "labels",
-	                        proxy_labels(m), "uid", PROXY_UID);
+	                        proxy_labels(m), "uid", render_user_id(m, options, PROXY_UID));
 	json_object_set_new(ctx, "pod", pod);
 	json_object_set_new(ctx, "replicas", json_integer(p->replicas));
 	set_unless_null(pod, "annotations", proxy_annotations(m, config));

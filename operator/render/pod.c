@@ -293,10 +293,8 @@ static void pod_defaults(const struct model_part *p, enum model_role role, json_
 	                    json_string(management && *management ? management : "Parallel"));
 	json_object_set_new(pod, "grace", json_integer(p->grace_s));
 	json_object_set_new(pod, "readOnlyRoot", json_boolean(p->read_only_root));
-	if (p->run_as_non_root) {
-		json_object_set_new(pod, "uid", json_integer(1000));
+	if (p->run_as_non_root)
 		json_object_set_new(pod, "nonRoot", json_true());
-	}
 	if (strcmp(p->root, "/opt/starrocks") != 0)
 		json_object_set_new(pod, "workingDir", json_string(p->root));
 	json_object_set_new(pod, "command",
@@ -324,6 +322,11 @@ static void pod_security(const struct model_cluster *m, const struct model_part 
 		json_object_set_new(pod, "seccomp", json_deep_copy(own));
 	else if (m->engine)
 		json_object_set_new(pod, "seccomp", json_pack("{s:s}", "type", "RuntimeDefault"));
+}
+
+json_t *render_user_id(const struct model_cluster *m, const struct render_options *options, int id)
+{
+	return m->engine && options->openshift ? NULL : json_integer(id);
 }
 
 static void set_unless_null(json_t *pod, const char *key, json_t *value)
@@ -356,6 +359,8 @@ int render_pod(const struct model_cluster *m, enum model_role role,
 	int web = role == MODEL_FE ? p->ports.http : p->ports.web;
 	pod_defaults(p, role, pod);
 	pod_security(m, p, pod);
+	if (p->run_as_non_root)
+		set_unless_null(pod, "uid", render_user_id(m, options, 1000));
 	json_object_set_new(pod, "labels", pod_labels(m, role));
 	json_object_set_new(pod, "env", pod_env(m, role, options));
 	int64_t hold = data_get_int(p->spec, "roostFeatureLevelHold", 0);

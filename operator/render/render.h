@@ -51,6 +51,7 @@ struct render_options {
 	const char *
 		unsupported_envs; /* KUBE_STARROCKS_UNSUPPORTED_ENVS: names, comma-separated; or NULL */
 	const char *dns_suffix; /* NULL: svc.cluster.local */
+	bool openshift; /* The platform assigns user and group IDs, and rejects pods that choose their own. */
 };
 
 struct render_values {
@@ -110,6 +111,8 @@ int render_fe_query_port(const struct model_cluster *m);
 int render_proxy_volumes(const struct model_cluster *m, const struct render_options *options,
                          json_t *pod, struct err *err);
 json_t *render_probe(int64_t seconds, int threshold, const char *path, int port);
+/* NULL where the platform assigns the ID. StarRocks' images keep theirs, as under upstream's operator. */
+json_t *render_user_id(const struct model_cluster *m, const struct render_options *options, int id);
 /* {volumes, mounts, claims} */
 int render_volumes(const struct model_cluster *m, enum model_role role,
                    const struct render_options *options, json_t *pod, struct err *err);
