@@ -443,8 +443,6 @@ spec:
       automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
       - topologyKey: kubernetes.io/hostname
@@ -542,8 +540,6 @@ spec:
       automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
       - topologyKey: kubernetes.io/hostname
@@ -607,7 +603,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: roost-82586a0c-secrets
+  name: roost-be12e8f2-secrets
   namespace: "roost-system"
   labels:
     app.kubernetes.io/name: roost-secrets
@@ -623,14 +619,14 @@ spec:
       labels:
         app.kubernetes.io/name: roost-secrets
         app.kubernetes.io/instance: "roost"
+      # A mesh's proxy would keep the Job from completing.
+      annotations: {sidecar.istio.io/inject: "false", linkerd.io/inject: disabled}
     spec:
       serviceAccountName: roost-secrets
       automountServiceAccountToken: true
       restartPolicy: OnFailure
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: secrets

@@ -48,6 +48,14 @@ cluster:
     replicas: 3
     storage: 100Gi
     resources: {requests: {cpu: 6, memory: 24Gi}, limits: {memory: 24Gi}}
+    nodeSelector: {roost.io/role: fe}
+    tolerations: [{key: roost.io/role, value: fe, effect: NoSchedule}]
+    topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+      maxSkew: 1
+      minDomains: 3
+      whenUnsatisfiable: DoNotSchedule
+      labelSelector: {matchLabels: {app.kubernetes.io/component: fe}}
     conf: |
       audit_log_dir = ${STARROCKS_HOME}/meta/audit
       # An NLB can send new connections to a stopping FE for two minutes.
@@ -57,6 +65,14 @@ cluster:
     replicas: 3
     storage: 1000Gi
     resources: {requests: {cpu: 14, memory: 108Gi}, limits: {memory: 108Gi}}
+    nodeSelector: {roost.io/role: be}
+    tolerations: [{key: roost.io/role, value: be, effect: NoSchedule}]
+    topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+      maxSkew: 1
+      minDomains: 3
+      whenUnsatisfiable: DoNotSchedule
+      labelSelector: {matchLabels: {app.kubernetes.io/component: be}}
   cn:
     minReplicas: 0
     maxReplicas: 20
@@ -70,6 +86,13 @@ cluster:
       # - {months: [12], firstWorkingDay: -1, lastWorkingDay: 8, from: "07:30", until: "19:00", replicas: 14}
     # The cache and spill files share the root volume with the images, and must stay below the kubelet's eviction threshold.
     resources: {requests: {cpu: 14, memory: 108Gi, ephemeral-storage: 400Gi}, limits: {memory: 108Gi}}
+    nodeSelector: {roost.io/role: cn}
+    tolerations: [{key: roost.io/role, value: cn, effect: NoSchedule}, {key: roost.io/starting, operator: Exists, effect: NoSchedule}]
+    topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+      maxSkew: 1
+      whenUnsatisfiable: ScheduleAnyway
+      labelSelector: {matchLabels: {app.kubernetes.io/component: cn}}
     conf: |
       roost_spot = true
       datacache_disk_size = 50%
@@ -79,15 +102,7 @@ cluster:
     # maintenanceWindow: {days: [Sun], start: "02:00", durationMinutes: 240}
     workerRegistration: Token                      # the default; removing it restarts the workers under an operator before 0.5.0
     starRocksFeSpec:
-      nodeSelector: {roost.io/role: fe}
-      tolerations: [{key: roost.io/role, value: fe, effect: NoSchedule}]
       configRestartPolicy: OnChange
-      topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
-        maxSkew: 1
-        minDomains: 3
-        whenUnsatisfiable: DoNotSchedule
-        labelSelector: {matchLabels: {app.kubernetes.io/component: fe}}
       terminationGracePeriodSeconds: 180
       minReadySeconds: 30                          # beyond the NLB's readiness gate
       service:
@@ -110,24 +125,9 @@ cluster:
           service.beta.kubernetes.io/aws-load-balancer-healthcheck-timeout: "4"
           service.beta.kubernetes.io/aws-load-balancer-healthcheck-unhealthy-threshold: "2"
     starRocksBeSpec:
-      nodeSelector: {roost.io/role: be}
-      tolerations: [{key: roost.io/role, value: be, effect: NoSchedule}]
       configRestartPolicy: OnChange
-      topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
-        maxSkew: 1
-        minDomains: 3
-        whenUnsatisfiable: DoNotSchedule
-        labelSelector: {matchLabels: {app.kubernetes.io/component: be}}
     starRocksCnSpec:
-      nodeSelector: {roost.io/role: cn}
-      tolerations: [{key: roost.io/role, value: cn, effect: NoSchedule}, {key: roost.io/starting, operator: Exists, effect: NoSchedule}]
       configRestartPolicy: OnChange
-      topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
-        maxSkew: 1
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector: {matchLabels: {app.kubernetes.io/component: cn}}
       terminationGracePeriodSeconds: 110           # within the two minutes of a spot notice
       roostAutoscaling:
         keda:

@@ -59,7 +59,7 @@ monitoring: {enabled: false, labels: {}}
 
 # A NodePool and an EC2NodeClass for each pool; values-eks.yaml has an example.
 # A pool has role, instanceTypes, capacityTypes, limits, disk, startupTaints and budgets. Its nodePool and nodeClass are merged over the
-# generated specs, like cluster.spec. dedicated reserves the pools for this cluster; changing it replaces the nodes and pods.
+# generated specs, whose lists they replace. dedicated reserves the pools for this cluster; changing it replaces the nodes and pods.
 karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], dedicated: false, pools: {}}
 
 extraObjects: []                   # more manifests, installed as they are
@@ -70,7 +70,9 @@ cluster:
   name: roost
   rootPassword: ""                 # any text; empty: the operator generates one. It is in the Secret <name>-root-password
   rootPasswordSecret: ""           # or your own Secret with the key "password". Changing the password rotates it
-  users: []                        # {name, secret, key: password, hosts: "%", grants: [db_admin, "SELECT ON shop.*"]}; only adds
+  users: []                        # {name, secret, key: password, hosts: "%", grants: [db_admin, "SELECT ON shop.*"]}; only adds, so prefer RoostUser
+  # Each role also takes env, secrets, configMaps, storageVolumes, nodeSelector, tolerations, affinity and topologySpreadConstraints;
+  # see docs/configuring.md
   fe: {replicas: 1, storage: 10Gi, conf: "", resources: {}}
   be: {enabled: true, replicas: 1, storage: 20Gi, conf: "", resources: {}}
   # spareNodes: placeholder pods that keep room for so many more CNs
@@ -91,4 +93,4 @@ cluster:
   # Optional: continuous and retentionDays, as in a RoostScheduledBackup; restoreTime (a time, or latest) and restoreSource.
   backup: {repository: {}, schedule: "", keep: 7, restoreFrom: ""}
   annotations: {}
-  spec: {}                         # merged over the generated StarRocksCluster spec; lists are replaced, and null removes a field
+  spec: {}                         # other fields of the StarRocksCluster; a role's lists are merged with the generated ones, and null removes a field

@@ -177,11 +177,9 @@ app.kubernetes.io/name: {{ .name }}
 app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
 {{- end -}}
 
-{{/* Pod and container settings of the "restricted" Pod Security Standard. */}}
+{{/* Pod and container settings of the "restricted" Pod Security Standard. The user is the image's, or the one that OpenShift assigns. */}}
 {{- define "roost.podSecurity" -}}
 runAsNonRoot: true
-runAsUser: 65532
-runAsGroup: 65532
 seccompProfile: {type: RuntimeDefault}
 {{- end -}}
 {{- define "roost.containerSecurity" -}}

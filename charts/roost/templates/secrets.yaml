@@ -57,6 +57,8 @@ backoffLimit: 20
 template:
   metadata:
     labels: {{- include "roost.selector" (dict "root" . "name" "roost-secrets") | nindent 6 }}
+    # A mesh's proxy would keep the Job from completing.
+    annotations: {sidecar.istio.io/inject: "false", linkerd.io/inject: disabled}
   spec:
     serviceAccountName: roost-secrets
     automountServiceAccountToken: true

@@ -1,8 +1,6 @@
 {{- $c := .Values.cluster }}
 {{- if and $c.enabled ($c.cn).spareNodes }}
-{{- $spec := include "roost.clusterSpec" . | fromYaml }}
-{{- include "roost.merge" (list $spec $c.spec) }}
-{{- include "roost.selectOwnPools" (list . $spec) }}
+{{- $spec := include "roost.spec" . | fromJson }}
 {{- $cn := $spec.starRocksCnSpec | default dict }}
 {{- if not (or $cn.requests $cn.limits) }}{{ fail "cluster.cn.spareNodes requires CNs with cluster.cn.resources" }}{{ end }}
 {{- $class := printf "%s.%s.roost-spare" $c.name .Release.Namespace }}
@@ -28,7 +26,7 @@ spec:
       priorityClassName: {{ quote $class }}
       terminationGracePeriodSeconds: 0
       automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}
+      securityContext: {runAsNonRoot: true, {{ if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}runAsUser: 1000, {{ end }}seccompProfile: {type: RuntimeDefault}}
       {{- range $field, $value := pick $cn "nodeSelector" "tolerations" "imagePullSecrets" "schedulerName" }}
       {{ $field }}: {{ toJson $value }}
       {{- end }}

@@ -96,6 +96,17 @@ def test_values_of_an_earlier_chart_stay(release, tmp_path):
     assert set(release.values().values()) == {"older"}
 
 
+def test_an_upgrade_cannot_rename_the_cluster(release):
+    chart = REPO / "charts/roost-cluster"
+    for name in "books", "other":
+        release.helm("install", name, chart, f"--set=cluster.name={name}")
+    for values in ["--set=cluster.name=ledger"], ["--reset-values"]:
+        with pytest.raises(AssertionError, match="cluster.name cannot change from books to"):
+            release.helm("upgrade", "books", chart, *values)
+    release.helm("upgrade", "books", chart, "--set=cluster.name=books,cluster.fe.replicas=3")
+    assert release.plane.get("-n", release.namespace, "src", "books")["spec"]["starRocksFeSpec"]["replicas"] == 3
+
+
 def test_a_secret_that_cannot_be_had(release):
     """Refused at once, and without the value that was to be written."""
     for which, words in ((f"{release.namespace}/x", "is not NAMESPACE/NAME/KEY"), ("//", "is not NAMESPACE/NAME/KEY")):
