@@ -2,8 +2,6 @@
 
 #include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/files/file_index.h"
-#include "engine/parser/ast/parameter.h"
-#include "engine/planner/bind/policy.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/star/preagg.h"
 #include "engine/planner/placement/owners.h"
@@ -46,60 +44,6 @@ void plan_generic_free(struct plan_generic *g)
 	free(g);
 }
 
-static int set_value(void *parameters, json_t *node, struct err *err)
-{
-	const json_t *number = json_object_get(node, AST_PARAMETER);
-	(void)err;
-	if (number)
-		json_object_set(json_object_get(node, "literal"), "text",
-		                json_array_get(*(const json_t **)parameters,
-		                               (size_t)json_integer_value(number)));
-	(void)json_object_del(node, AST_PARAMETER);
-	(void)json_object_del(node, AST_CANDIDATE);
-	(void)json_object_del(node, AST_FOLDED_CANDIDATE);
-	return 0;
-}
-
-json_t *plan_generic_values(const json_t *tree, const json_t *parameters)
-{
-	json_t *copy = json_deep_copy(tree);
-	(void)ast_walk(copy, set_value, (void *)&parameters, NULL);
-	return copy;
-}
-
-/* An external table keeps its ID when a view replaces it, and its warnings change without its schema. */
-static bool is_same_table(const struct plan_table *old, const struct plan_table *now)
-{
-	const json_t *warned = json_object_get(old->lake, "warnings"),
-		     *warns = json_object_get(now->lake, "warnings");
-	return now->id == old->id && now->schema == old->schema && !now->view &&
-	       (warned == warns || json_equal(warned, warns));
-}
-
-static bool open_tables(const struct plan_query *from, const struct bind_catalog *catalog,
-                        struct plan_query *q)
-{
-	struct err ignored = ERR_INIT;
-	q->tables = xcalloc(from->n_tables + 1, sizeof(struct plan_table *));
-	for (size_t i = 0; i < from->n_tables; i++) {
-		const struct plan_table *old = from->tables[i];
-		const int rc = old->lake ? catalog->external(catalog->files_arg, old->db, old->name,
-		                                             &q->tables[i], &ignored)
-		                         : catalog->table(catalog->arg, old->db, old->name,
-		                                          &q->tables[i], &ignored);
-		if (rc < 0)
-			return false;
-		q->n_tables++;
-		if (data_get_bool(old->lake, "lower_keys", false))
-			bind_lower_keys(q->tables[i]);
-		if (!is_same_table(old, q->tables[i]))
-			return false;
-		memcpy(q->tables[i]->folded_digests, old->folded_digests,
-		       sizeof(old->folded_digests));
-	}
-	return true;
-}
-
 static void find_keys(const struct plan_generic *g, struct plan_scan *s)
 {
 	DATA_EACH(pair, g->conjuncts)
@@ -107,49 +51,9 @@ static void find_keys(const struct plan_generic *g, struct plan_scan *s)
 			plan_find_keys(s, json_array_get(pair, 1));
 }
 
-struct plan_query *plan_generic_query(const struct plan_generic *g,
-                                      const struct bind_catalog *catalog, const json_t *parameters)
+const struct plan_query *plan_generic_query(const struct plan_generic *g)
 {
-	const struct plan_query *from = g->query;
-	_cleanup_(plan_query_freep) struct plan_query *q = plan_query_new();
-	if (!open_tables(from, catalog, q))
-		return NULL;
-	q->node = plan_generic_values(from->node, parameters);
-	q->unmerged = from->unmerged ? plan_generic_values(from->unmerged, parameters) : NULL;
-	q->may_wrap = from->may_wrap;
-	q->has_narrow_column = from->has_narrow_column;
-	q->merged = from->merged;
-	q->may_fail_early = from->may_fail_early;
-	q->holds_rows = from->holds_rows;
-	q->level = from->level;
-	q->disabled_rules = from->disabled_rules | catalog->disabled_rules;
-	q->n_names = from->n_names;
-	q->names = xcalloc(q->n_names + 1, sizeof(*q->names));
-	q->types = xcalloc(q->n_names + 1, sizeof(*q->types));
-	for (size_t i = 0; i < q->n_names; i++) {
-		q->names[i] = xstrdup(from->names[i]);
-		q->types[i] = from->types ? from->types[i] : types_of(TYPES_UNKNOWN);
-	}
-	for (size_t i = 0; i < from->n_scans; i++) {
-		const struct plan_scan *old = &from->scans[i];
-		size_t table = 0;
-		while (from->tables[table] != old->table)
-			table++;
-		struct plan_scan *s = plan_query_scan(q, q->tables[table]);
-		memcpy(s->used, old->used, s->table->n_columns * sizeof(*s->used));
-		DATA_EACH(filter, old->filters)
-			json_array_append_new(s->filters, plan_generic_values(filter, parameters));
-		s->conditions = json_array();
-		DATA_EACH(e, old->conditions)
-			json_array_append_new(s->conditions, plan_generic_values(e, parameters));
-		s->empty = old->empty;
-		s->parameters = parameters;
-		find_keys(g, s);
-		plan_check_empty(s);
-		plan_prune_scan(s);
-	}
-	plan_skip_tablets(q);
-	return TAKE_PTR(q);
+	return g->query;
 }
 
 json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_filters)
@@ -259,6 +163,8 @@ static void read_table(const struct plan_generic *g, struct plan_query *q, struc
 		tablets[i].n_rowsets = wanted[i] ? tablets[i].n_rowsets : 0;
 	}
 	read.tablets = tablets;
+	t->partitions = NULL; /* They were borrowed for pruning. */
+	t->n_tablets = 0;
 	plan_table_add_files(t, &read);
 	if (sliced)
 		meta_table_slice_clear(&slice);

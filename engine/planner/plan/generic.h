@@ -15,12 +15,7 @@ struct plan_generic;
 struct plan_generic *plan_generic_new(struct plan_query *q);
 void plan_generic_free(struct plan_generic *g);
 
-/* What binding would give for these parameters (an array of texts). It borrows from g. NULL: a table is gone or has changed. */
-struct plan_query *plan_generic_query(const struct plan_generic *g,
-                                      const struct bind_catalog *catalog, const json_t *parameters);
-
-/* A copy of a part of the bound tree, with these values for its parameters. */
-json_t *plan_generic_values(const json_t *tree, const json_t *parameters);
+const struct plan_query *plan_generic_query(const struct plan_generic *g);
 
 /* Enables plan_generic_dag(), and returns the task's statement. pruning: for each scan the condition
  * that prunes its partitions, or null; stolen.

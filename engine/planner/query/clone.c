@@ -3,7 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/copy.h"
+#include "engine/parser/ast/parameter.h"
+#include "lib/data/json.h"
 
 static void *copy_array(const void *items, size_t n, size_t size)
 {
@@ -33,7 +36,8 @@ static struct plan_column *copy_columns(const struct plan_table *t)
 static void copy_scan(struct plan_scan *s, struct plan_table *table)
 {
 	const struct plan_table *old = s->table;
-	const size_t remaining = s->n_pruned ? old->partitions->n - s->n_pruned : 0;
+	s->n_pruned = table->partitions ? s->n_pruned : 0;
+	const size_t remaining = s->n_pruned ? table->partitions->n - s->n_pruned : 0;
 	s->table = table;
 	s->used = copy_array(s->used, old->n_columns, sizeof(*s->used));
 	s->remaining = copy_array(s->remaining, remaining, sizeof(*s->remaining));
@@ -67,6 +71,88 @@ static struct plan_query *copy_query(const struct plan_query *q,
 	return copy;
 }
 
+/* == clones ================================================================================================== */
+static int set_value(void *parameters, json_t *node, struct err *err)
+{
+	(void)err;
+	if (!json_object_get(node, "class"))
+		return 0;
+	const json_t *number = json_object_get(node, AST_PARAMETER);
+	if (number)
+		json_object_set(json_object_get(node, "literal"), "text",
+		                json_array_get(parameters, (size_t)json_integer_value(number)));
+	(void)json_object_del(node, AST_PARAMETER);
+	(void)json_object_del(node, AST_CANDIDATE);
+	(void)json_object_del(node, AST_FOLDED_CANDIDATE);
+	return 0;
+}
+
+json_t *plan_with_values(const json_t *tree, const json_t *parameters)
+{
+	json_t *copy = ast_copy(tree);
+	if (parameters)
+		(void)ast_walk(copy, set_value, (void *)parameters, NULL);
+	return copy;
+}
+
+/* Only FILES() has objects when it is bound. */
+static struct plan_table *clone_table(const struct plan_table *t)
+{
+	struct plan_table *copy = copy_array(t, 1, sizeof(*t));
+	copy->db = xstrdup(t->db);
+	copy->name = xstrdup(t->name);
+	copy->columns = copy_columns(t);
+	copy->distribution = xcalloc(t->n_distribution + 1, sizeof(char *));
+	for (size_t i = 0; i < t->n_distribution; i++)
+		copy->distribution[i] = xstrdup(t->distribution[i]);
+	copy->partitions = NULL;
+	copy->lake = json_copy(t->lake);
+	json_incref(copy->indexed);
+	json_incref(copy->s3);
+	if (t->objects)
+		copy->objects = copy_array(t->objects, t->n_objects, sizeof(*t->objects));
+	for (size_t i = 0; i < t->n_objects; i++) {
+		copy->objects[i].key = xstrdup(t->objects[i].key);
+		copy->objects[i].etag = xstrdup(t->objects[i].etag);
+		json_incref(copy->objects[i].lake);
+	}
+	return copy;
+}
+
+static void clone_result_columns(struct plan_query *q)
+{
+	q->names = copy_array(q->names, q->n_names, sizeof(*q->names));
+	q->types = q->types ? copy_array(q->types, q->n_names, sizeof(*q->types)) : NULL;
+	for (size_t i = 0; i < q->n_names; i++) {
+		q->names[i] = xstrdup(q->names[i]);
+		const char *nested = q->types ? q->types[i].nested : NULL;
+		if (!nested)
+			continue;
+		q->texts = q->texts ? q->texts : map_new(free);
+		if (!map_get(q->texts, nested))
+			map_put(q->texts, nested, xstrdup(nested));
+		q->types[i].nested = map_get(q->texts, nested);
+	}
+}
+
+struct plan_query *plan_query_clone(const struct plan_query *q, const json_t *parameters)
+{
+	struct plan_query *clone = copy_query(q, clone_table);
+	clone->node = plan_with_values(q->node, parameters);
+	clone->unmerged = plan_with_values(q->unmerged, parameters);
+	clone->warnings = json_incref(q->warnings);
+	clone_result_columns(clone);
+	for (struct plan_scan *s = clone->scans; s < clone->scans + clone->n_scans; s++) {
+		_cleanup_json_ json_t *filters = s->filters, *conditions = s->conditions;
+		s->filters = plan_with_values(filters, parameters);
+		s->conditions = plan_with_values(conditions, parameters);
+		json_decref(TAKE_PTR(s->keys));
+		json_decref(TAKE_PTR(s->needles));
+	}
+	return clone;
+}
+
+/* == drafts ================================================================================================== */
 static struct plan_table *borrow_table(const struct plan_table *t)
 {
 	struct plan_table *copy = copy_array(t, 1, sizeof(*t));

@@ -10,6 +10,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/planner/query/clone.h"
 #include "engine/planner/query/prune/scan.h"
 #include "lib/data/json.h"
 #include "lib/base/str.h"
@@ -130,10 +131,13 @@ char *plan_own_type(const char *type, const char *declared)
 	return strstr(declared, "json") ? types_marked(type, declared) : NULL;
 }
 
-struct plan_table *plan_table_copy(const struct meta_table *t)
+struct plan_table *plan_table_outline(const struct meta_table *t)
 {
 	struct plan_table *c = xcalloc(1, sizeof(*c));
 	*c = (struct plan_table){ .id = t->id,
+		                  .version = t->version,
+.rows = (int64_t)t->rows,
+.bytes = (int64_t)t->bytes,
 		                  .schema = t->schema,
 		                  .db = xstrdup(t->db),
 		                  .name = xstrdup(t->name),
@@ -163,13 +167,22 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 			                    t->view->mode, t->view->own_names, t->view->invoker };
 	}
 	c->indexed = meta_table_indexed(t);
+	c->partitions = meta_partitions_share(t->partitions);
+	return c;
+}
+
+struct plan_table *plan_table_copy(const struct meta_table *t)
+{
+	struct plan_table *c = plan_table_outline(t);
 	plan_table_add_files(c, t);
 	return c;
 }
 
 void plan_table_add_files(struct plan_table *c, const struct meta_table *t)
 {
+	plan_table_drop_files(c);
 	c->version = t->version;
+	c->buckets = meta_object_buckets(t);
 	c->rows = (int64_t)t->rows;
 	c->bytes = (int64_t)t->bytes;
 	c->partitions = meta_partitions_share(t->partitions);
@@ -183,7 +196,6 @@ void plan_table_add_files(struct plan_table *c, const struct meta_table *t)
 		memcpy(to->replicas, t->tablets[i].replicas, sizeof(to->replicas));
 		copy_rowsets(&t->tablets[i], c, to);
 	}
-	c->n_objects = 0;
 	c->objects = xcalloc(t->n_objects + 1, sizeof(*c->objects));
 	for (size_t i = 0; !local && i < t->n_objects; i++)
 		copy_object(&t->objects[i], c);
@@ -434,6 +446,24 @@ void plan_query_collect(struct plan_query *q)
 	plan_find_conditions(q);
 	for (size_t i = 0; i < q->n_scans; i++)
 		plan_prune_scan(&q->scans[i]);
+	plan_skip_tablets(q);
+}
+
+void plan_query_prune(struct plan_query *q)
+{
+	bool has_keys = false;
+	for (size_t i = 0; i < q->n_tables; i++)
+		has_keys |= q->tables[i]->n_distribution || json_array_size(q->tables[i]->indexed);
+	_cleanup_json_ json_t *all = has_keys ? plan_scan_conjuncts(q) : NULL;
+	DATA_EACH(pair, all) {
+		struct plan_scan *s = plan_query_find(q, data_text(pair, "0"));
+		if (s)
+			plan_find_keys(s, json_array_get(pair, 1));
+	}
+	for (size_t i = 0; i < q->n_scans; i++) {
+		plan_check_empty(&q->scans[i]);
+		plan_prune_scan(&q->scans[i]);
+	}
 	plan_skip_tablets(q);
 }
 

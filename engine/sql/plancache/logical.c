@@ -7,7 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
-#include "engine/planner/plan/generic.h"
+#include "engine/planner/query/clone.h"
 #include "engine/sql/plancache/parameters.h"
 #include "lib/data/json.h"
 #include "lib/data/shared_copy.h"
@@ -297,7 +297,7 @@ json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters
 			continue;
 		const char *type = data_text(origin, "type");
 		_cleanup_json_ json_t *constant =
-			plan_generic_values(json_object_get(origin, "constant"), parameters);
+			plan_with_values(json_object_get(origin, "constant"), parameters);
 		_cleanup_json_ json_t *plain = value_of(constant, type);
 		if (!plain)
 			return NULL;

@@ -11,6 +11,7 @@
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/translate/allow.h"
+#include "engine/planner/query/clone.h"
 #include "engine/planner/query/copies.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/sql/query/external/identity.h"
@@ -25,7 +26,6 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/transaction.h"
-#include "engine/sql/query/fileset/deferred.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
@@ -129,20 +129,6 @@ static int named_table(void *server, const char *db, const char *name, struct pl
 	return rc < 0 ? rc : check_view(server, ret, err);
 }
 
-int sql_deferred_table(void *server, const char *db, const char *name, struct plan_table **ret,
-                       struct err *err)
-{
-	struct meta *meta = ((struct sql_server *)server)->meta;
-	meta_rdlock(meta);
-	const struct meta_table *t = meta_table(meta, db, name);
-	bool defers = t && t->partitions && t->partitions->n >= SQL_DEFERRED_PARTITIONS &&
-	              !sql_is_synchronous(t);
-	if (defers)
-		*ret = sql_table_outline(t);
-	meta_rdunlock(meta);
-	return defers ? 0 : named_table(server, db, name, ret, err);
-}
-
 static int source_table(const struct sql_query *q, const struct sql_source *source,
                         struct plan_table **ret, struct err *err)
 {
@@ -162,15 +148,19 @@ static int source_table(const struct sql_query *q, const struct sql_source *sour
 }
 
 /* Under the read lock. */
-static int copy_seen(struct sql_txn *txn, const struct meta_table *t,
+static int copy_seen(const struct sql_query *q, const struct meta_table *t,
                      const struct sql_subset *subset, struct plan_table **ret, struct err *err)
 {
 	_cleanup_(sql_txn_table_clear) struct sql_txn_table seen = { 0 };
-	int rc = sql_txn_table(txn, t, &seen, err);
+	if (q->cx->txn)
+		sql_txn_note_read(q->cx->txn, t->id);
+	if (q->bind.wants_outlines && !subset) {
+		*ret = plan_table_outline(t);
+		return 0;
+	}
+	const int rc = sql_txn_table(q->cx->txn, t, &seen, err);
 	if (rc < 0)
 		return rc;
-	if (txn)
-		sql_txn_note_read(txn, t->id);
 	if (subset)
 		return sql_subset_table(&seen.table, subset, ret, err);
 	*ret = plan_table_copy(&seen.table);
@@ -181,18 +171,17 @@ static int find_seen(const struct sql_query *q, const char *db, const char *name
                      const struct sql_subset *subset, struct plan_table **ret, struct err *err)
 {
 	struct meta *m = q->cx->server->meta;
-	struct sql_txn *txn = q->txn ? q->txn : q->cx->txn;
 	for (const struct sql_source *s = q->sources; s && s->name; s++)
 		if (strcmp(s->name, name) == 0)
 			return source_table(q, s, ret, err);
-	if (txn)
-		sql_txn_snapshot(txn, m);
+	if (q->cx->txn)
+		sql_txn_snapshot(q->cx->txn, m);
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, db, name);
 	bool stored = t && !t->view && (subset || !sql_is_synchronous(t));
 	int rc = t ? sql_binding_table(q->cx->binding, t, err) : 0;
 	if (rc == 0 && stored) {
-		rc = copy_seen(txn, t, subset, ret, err);
+		rc = copy_seen(q, t, subset, ret, err);
 	} else if (rc == 0 && t) {
 		*ret = plan_table_copy(t);
 		(*ret)->view = t->view ? (*ret)->view : sql_synchronous_view(t);
@@ -325,7 +314,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
 	catalog.table = named_table;
 	catalog.arg = q->cx->server;
-	if (q->sources || q->subset || q->txn || q->cx->txn || q->cx->binding) {
+	if (q->sources || q->subset || q->bind.wants_outlines || q->cx->txn || q->cx->binding) {
 		catalog.table = seen_table;
 		catalog.target = target_table;
 		catalog.arg = q;

@@ -9,5 +9,5 @@ struct plan_pruner sql_pruner(struct sql_query *q);
 #define _cleanup_pruner_ _cleanup_(plan_pruner_clear)
 
 /* Prunes the partitions of Roost's own tables beyond what binding has done, and gives deferred tables their files. Returns false if a deferred
- * table has changed, so that the query must be bound again. */
+ * table has changed, so that the snapshot must be repeated. */
 bool sql_query_prune(struct sql_query *q);

@@ -1,4 +1,4 @@
-/* A query's way through the queue: which nodes it may be planned for, asks for and gets. */
+/* Admission of a query: the nodes that it may be planned for, its request to the queue, and planning again after the wait. */
 #include <string.h>
 #include <sys/param.h>
 
@@ -367,37 +367,36 @@ void sql_query_narrow_reader(struct sql_query *q)
 	}
 }
 
+/* Plans an admitted query again if its snapshot is outdated, or if it has other CNs than it asked for. */
+static int follow_admission(struct sql_query *q, int64_t waited_ms)
+{
+	const bool had_no_cn = q->attempt.dag->needs_cn; /* Pruning could not run its lookups. */
+	follow_grant(q);
+	const bool outdated = had_no_cn || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms));
+	if (!outdated && is_as_planned(q))
+		return 0;
+	sql_query_refresh_generic(q);
+	return sql_query_from_generic(q) ? 0 : sql_query_plan(q, outdated ? SQL_STEP_SNAPSHOT : SQL_STEP_PLACE);
+}
+
 int sql_query_admit(struct sql_query *q, struct str sql)
 {
-	struct deadline by = deadline_in(q->cx->pending_timeout_ms);
+	const struct deadline by = deadline_in(q->cx->pending_timeout_ms);
 	for (;;) {
 		sql_query_narrow_reader(q);
 		enum admit_wait why = ADMIT_WAIT_NONE;
-		int64_t before = begin_wait(q);
-		bool waits = q->attempt.dag->needs_cn;
+		const int64_t before = begin_wait(q);
 		int rc = enter(q, sql, by, &why);
 		end_wait(q, why, before);
-		if (rc < 0)
+		if (rc == 0 && q->ticket)
+			rc = follow_admission(q, (clock_mono_us() - before) / 1000);
+		if (rc < 0 || (q->ticket && !q->attempt.dag->needs_cn))
 			return rc;
-		if (!q->ticket) {
-			rc = sql_query_plan(q);
-			if (rc < 0)
-				return rc;
-			continue;
+		if (q->ticket) { /* The granted CN has left, or has answered no heartbeat. */
+			admit_leave(TAKE_PTR(q->ticket));
+			clock_sleep_ms(SQL_REPLAN_PAUSE_MS);
 		}
-		follow_grant(q);
-		const int64_t waited_ms = (clock_mono_us() - before) / 1000;
-		if (waits || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms)) ||
-		    !is_as_planned(q)) {
-			sql_query_refresh_generic(q);
-			rc = sql_query_from_generic(q) ? 0 : sql_query_plan(q);
-		}
-		if (rc < 0 || !q->attempt.dag->needs_cn)
-			return rc;
-		/* The CN that came is gone again, or has not said yet that it lives. */
-		admit_leave(TAKE_PTR(q->ticket));
-		clock_sleep_ms(SQL_REPLAN_PAUSE_MS);
-		rc = sql_query_plan(q);
+		rc = sql_query_plan(q, SQL_STEP_SNAPSHOT);
 		if (rc < 0)
 			return rc;
 	}

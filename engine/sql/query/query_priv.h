@@ -1,4 +1,4 @@
-/* What the files of a query's way share: its state from text to rows. */
+/* The state of a query from its text to its rows, which the files of this module share. */
 #ifndef ROOST_ENGINE_SQL_QUERY_PRIV_H
 #define ROOST_ENGINE_SQL_QUERY_PRIV_H
 
@@ -27,36 +27,56 @@ enum sql_generic_state {
 	SQL_GENERIC_CACHED,
 };
 
-/* What binding and planning produce. Planning again discards all of it. */
+/* The result of the bind step. Later steps only read it, and it lasts until definitions or types change. */
+struct sql_bind_result {
+	struct plan_query *query; /* Its tables are outlines. NULL if is_generic, or before binding. */
+	bool is_generic;          /* The bound query is that of the generic plan. */
+	bool wants_outlines;      /* The binder is running for this step, and gets tables without files. */
+	int64_t ddl_index;        /* The meta_ddl_index() before binding. */
+	uint64_t schemas;         /* The sql_lake_schemas() that binding saw. */
+	struct sql_policy_use policies;
+	bool reads_entitlements; /* A policy or view has become constants, which loads can outdate. */
+	bool reads_external_view;
+};
+
+/* A result of the optimize step, which depends on neither files nor nodes. */
+struct sql_optimized {
+	json_t *tables; /* The columns that DuckDB was given. */
+	struct sql_logical input;
+	json_t *plan;
+};
+
 struct sql_attempt {
-	struct plan_query *bound;
-	VEC(struct sql_external *) externals; /* its tables of other catalogs */
-	struct types_type *types;             /* of the result: see sql/result/result.h */
-	struct {                              /* materialized ones */
+	/* The result of the snapshot step. */
+	struct plan_query *bound; /* The bound query with its values and its tables' pruned files. */
+	VEC(struct sql_external *) externals; /* The open tables of external catalogs. */
+	struct types_type *types;             /* The result's types (sql/result/result.h). */
+	struct {                              /* The choice of materialized views. */
 		bool used;
 		bool differs; /* True if a view has older or newer rows than the bound tables. */
 		char *explanation;
-		VEC(struct coord_version) versions; /* that the choice depends on */
+		VEC(struct coord_version) versions; /* The tables that the choice depends on. */
 	} views;
-	struct coord_node *nodes;
-	size_t n_nodes;
-	bool on_backends; /* BEs read external files, since there is no CN */
-	struct coord_dag *dag;
-	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
-	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
-	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
-	const struct cache_key *claimed; /* of dag */
-	bool is_generic;                 /* The bound tree comes from the generic plan. */
+	int64_t ddl_index; /* The meta_ddl_index() before the snapshot. */
 	/* True if the query is bound for planning, and not only to be described. */
 	bool is_planned;
 	bool defers; /* Tables of many partitions still lack their files. */
 	/* True if pruning for these values narrowed the scans more than a generic task could. */
 	bool prunes_each_run;
-	bool reads_external_view;
-	bool run_failed; /* rather than planning, admission or sending */
+
+	/* The result of the place step, or a cached plan. */
+	struct coord_node *nodes;
+	size_t n_nodes;
+	bool on_backends; /* BEs read external files, since there is no CN. */
+	struct coord_dag *dag;
+	struct sql_plan *planned; /* The cached plan that dag comes from, or NULL. */
+	const char *s3_json;      /* The built-in volume, with the keys that are in the plan. */
+
+	/* The state of the run. */
+	const struct cache_key *claimed; /* The query cache entry that dag computes, or NULL. */
+	bool run_failed; /* The error came from the run, not from planning, admission or sending. */
 };
 
-/* All but `attempt` lasts for the statement. */
 struct sql_query {
 	/* Set by the caller. */
 	const struct sql_query_context *cx;
@@ -96,11 +116,15 @@ struct sql_query {
 	enum sql_generic_state generic_state;
 	struct sql_plan *generic; /* that serves it, or NULL */
 	int64_t generic_index;    /* The meta_ddl_index() at which `generic` was valid. */
+	bool generic_is_stale;    /* A snapshot has found that it no longer is. */
 	/* The marker while the query is bound for a generic plan, or NULL. */
 	struct sql_marker *marker;
 	bool skips_lookups; /* Validating an entry must not look up entitlements. */
 	unsigned variant;   /* of its text's plans */
 
+	/* The results of the planning steps. sql_query_discard() frees them. */
+	struct sql_bind_result bind;
+	VEC(struct sql_optimized) optimized;
 	struct sql_attempt attempt;
 
 	/* What earlier attempts have changed for the next. */
@@ -112,7 +136,6 @@ struct sql_query {
 	bool unmerged;    /* A merged attempt has failed, so views stay derived tables. */
 	bool has_checks; /* The last binding has checks (planner/bind/strict.h). A cached plan may. */
 	bool refused;    /* True if single_node was set because a worker rejected a statement. */
-	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
 	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
 	size_t n_oversized;
 	struct {              /* lake_limit.c */
@@ -180,14 +203,31 @@ int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct
 /* rpc.h's S3 that the options mean, and the path in the bucket; *ret_key lies in options. */
 int sql_files_target(const struct sql_query_context *cx, const json_t *options, json_t **ret_s3,
                      const char **ret_key, struct err *err);
-/* Binds and plans it as things are now; parses it first when nobody has. */
-int sql_query_plan(struct sql_query *q);
 
-int sql_query_bind(struct sql_query *q); /* Views stay derived tables, with all their columns. */
-/* Binds the query for the first time, and merges views. External tables have no files until sql_lake_files(). */
+/* query.c: plans the query from that step on, and reuses the results of the earlier steps if they exist and still hold. */
+int sql_query_plan(struct sql_query *q, enum sql_step from);
+/* Frees the results of that step and of the later ones. */
+void sql_query_discard(struct sql_query *q, enum sql_step from);
+
+/* query_bind.c: sets q->bind, from the generic plan if the query has one. It parses the query first if necessary. */
+int sql_step_bind(struct sql_query *q);
+/* These two functions bind a query that is only inspected, into q->attempt.bound. The first keeps views as derived tables with all their
+ * columns. The second merges them, and external tables have no files until sql_lake_files(). */
+int sql_query_bind(struct sql_query *q);
 int sql_query_bind_normalized(struct sql_query *q);
 
-/* query_retry.c: the cause of an attempt's outcome, and what it changes for the next attempt. */
+struct sql_snapshot_options {
+	bool is_new_binding;     /* The query was bound for this snapshot. */
+	struct sql_txn *txn;     /* The read view, opened before a new binding; NULL reads the latest rows. */
+	unsigned disabled_rules; /* A mask of further rules that pruning does not apply. */
+};
+/* query_snapshot.c: fills the first part of q->attempt from q->bind. A positive outcome is the cause of a retry: RPC_CAUSE_SNAPSHOT if a table
+ * has changed meanwhile, or RPC_CAUSE_STALE_BINDING if the binding no longer holds. */
+int sql_step_snapshot(struct sql_query *q, struct sql_snapshot_options options);
+/* query_place.c: sets q->attempt.dag for the live nodes, at the best width. */
+int sql_step_place(struct sql_query *q);
+
+/* query_retry.c: the cause of an attempt's outcome, and the changes for the next attempt, which resumes at q->retry.resume. */
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc);
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause);
 void sql_query_adapt_catalog(struct sql_query *q, struct bind_catalog *catalog);
@@ -253,12 +293,13 @@ void sql_query_find_generic(struct sql_query *q);
 void sql_query_refresh_generic(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);
-/* sql_query_bind() from its generic plan; false: none serves. */
-bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *catalog);
-/* query_logical.c: exec_plan() for the planner; arg: the query. */
+/* Returns whether q->generic's definitions and entitlements are still current. Call it after reading the tables' files. */
+bool sql_query_generic_holds(struct sql_query *q);
+/* query_logical.c: the optimize step, which is exec_plan() for the planner; arg is the query. */
 int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                        struct err *err);
-/* The same for the statement of a generic plan, which has parameters. */
+void sql_query_clear_optimized(struct sql_query *q);
+/* Optimizes the statement of a generic plan, which has parameters. */
 int sql_query_make_logical(struct sql_query *q, const json_t *ddl, const json_t *ast,
                            struct sql_generic_logical *ret, struct err *err);
 

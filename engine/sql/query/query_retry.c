@@ -172,44 +172,47 @@ int sql_query_outcome(const struct sql_query *q, int rc)
 	return rc;
 }
 
+/* Chooses the first remedy that applies. All but the last change the binding. */
+static void adapt_to_rejection(struct sql_query *q)
+{
+	const enum rpc_cause cause = (enum rpc_cause)q->err->cause;
+	if (q->retry.policies.may_read_hidden) {
+		q->retry.barriers = true;
+	} else if (may_blame_check(q, cause)) {
+		q->retry.overflow |= BIND_GUARDS_CHECKS;
+	} else if (may_blame_merge(q, cause)) {
+		log_warn("query=%s event=unmerged reason=\"%s\"", q->cx->query_id, q->err->msg);
+		q->unmerged = true;
+	} else {
+		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
+		q->single_node = q->refused = true;
+		return;
+	}
+	q->retry.resume = SQL_STEP_BIND;
+}
+
+static bool reads_files(const struct plan_query *bound)
+{
+	for (size_t i = 0; bound && i < bound->n_tables; i++)
+		if (json_object_get(bound->tables[i]->lake, "files"))
+			return true;
+	return false;
+}
+
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
 	if (cause == RPC_CAUSE_NARROW_COLUMN && q->cx->session && q->attempt.bound)
 		sql_retract_warnings(q->cx->session, q->attempt.bound->warnings);
-	if (cause == RPC_CAUSE_REJECTED_PLAN && q->retry.policies.may_read_hidden) {
-		sql_plan_drop(TAKE_PTR(q->generic));
-		q->generic_state = SQL_GENERIC_REFUSED;
-		q->retry.barriers = true;
-		return;
-	}
-	if (cause == RPC_CAUSE_REJECTED_PLAN && may_blame_check(q, (enum rpc_cause)q->err->cause)) {
-		sql_plan_drop(TAKE_PTR(q->generic));
-		q->generic_state = SQL_GENERIC_REFUSED;
-		q->retry.overflow |= BIND_GUARDS_CHECKS;
-		return;
-	}
-	if (cause == RPC_CAUSE_REJECTED_PLAN && may_blame_merge(q, (enum rpc_cause)q->err->cause)) {
-		log_warn("query=%s event=unmerged reason=\"%s\"", q->cx->query_id, q->err->msg);
-		sql_plan_drop(TAKE_PTR(q->generic));
-		q->generic_state = SQL_GENERIC_REFUSED;
-		q->unmerged = true;
-		return;
-	}
-	switch (rpc_general_cause(cause)) {
-	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
-		sql_plan_drop(TAKE_PTR(q->generic));
-		q->generic_state = SQL_GENERIC_REFUSED;
-		if (q->refused) /* one node has only confirmed the overflow */
-			q->single_node = q->refused = false;
-		break;
-	case RPC_CAUSE_PARTLY_WIDENED:
+	if (cause == RPC_CAUSE_PARTLY_WIDENED)
 		q->fitting = (struct bind_fitting){ 0 };
-		if (q->refused)
+	switch (rpc_general_cause(cause)) {
+	case RPC_CAUSE_OVERFLOW:
+	case RPC_CAUSE_PARTLY_WIDENED:
+		if (q->refused) /* The single node has only confirmed the overflow. */
 			q->single_node = q->refused = false;
 		break;
 	case RPC_CAUSE_REJECTED_PLAN:
-		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
-		q->single_node = q->refused = true;
+		adapt_to_rejection(q);
 		break;
 	case RPC_CAUSE_NODE_LOST:
 	case RPC_CAUSE_LOAN_FAILED:
@@ -224,12 +227,18 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		break;
 	case RPC_CAUSE_LAKE_STALE:
 		sql_lake_forget(q);
+		if (reads_files(q->attempt.bound)) /* The columns of FILES() come from its listing. */
+			q->retry.resume = SQL_STEP_BIND;
 		break;
 	case RPC_CAUSE_TOO_FEW_ROWS:
 		sql_lake_next_batch(q);
 		break;
 	default:
 		break;
+	}
+	if (q->retry.resume == SQL_STEP_BIND) { /* A generic plan has the first attempt's binding. */
+		sql_plan_drop(TAKE_PTR(q->generic));
+		q->generic_state = SQL_GENERIC_REFUSED;
 	}
 }
 

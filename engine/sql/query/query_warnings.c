@@ -78,6 +78,5 @@ json_t *sql_query_advice(const struct sql_query *q)
 {
 	if (q->attempt.planned)
 		return json_deep_copy(q->attempt.planned->advice);
-	const json_t *own = q->attempt.bound ? q->attempt.bound->warnings : NULL;
-	return json_deep_copy(q->attempt.is_generic ? q->generic->advice : own);
+	return q->attempt.bound ? json_deep_copy(q->attempt.bound->warnings) : NULL;
 }

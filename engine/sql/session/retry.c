@@ -7,55 +7,59 @@
 #include "lib/base/clock.h"
 
 #define IN(scope) (1U << SQL_RETRY_##scope)
+#define FROM(step) .resume = SQL_STEP_##step
 
 /* The first row that allows a retry counts. */
 static const struct rule {
 	enum rpc_cause cause;
 	unsigned scopes;
-	int limit;         /* of retries for this cause */
-	int pause_ms;      /* times the number of the retry */
-	unsigned overflow; /* what the next attempt adds; the row counts only if that is new */
+	int limit;            /* of retries for this cause */
+	int pause_ms;         /* times the number of the retry */
+	unsigned overflow;    /* what the next attempt adds; the row counts only if that is new */
+	enum sql_step resume; /* The step at which a query resumes. Outer scopes start a new query. */
 } rules[] = {
 	/* The usual types are faster, so a statement starts with them. */
-	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_INTEGERS },
-	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS },
-	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED },
-	{ RPC_CAUSE_DECIMAL_TRIAL, IN(QUERY), 64, 0, 0 },
-	{ RPC_CAUSE_PARTLY_WIDENED, IN(QUERY) | IN(UNLOAD), 1, 0, 0 },
-	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_CASTS },
-	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_IGNORES_CASTS },
-	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 7, 0,
-	  0 }, /* for policies, checks, merged views, and each kind of arithmetic */
-	{ RPC_CAUSE_NODE_LOST, IN(QUERY), 8, 250, 0 },
-	{ RPC_CAUSE_LOAN_FAILED, IN(QUERY), 8, 0, 0 },
-	{ RPC_CAUSE_RESULT_LOST, IN(QUERY), 1, 0, 0 },
-	{ RPC_CAUSE_BROADCAST, IN(QUERY), 2, 0, 0 },
-	{ RPC_CAUSE_LAKE_STALE, IN(QUERY), 1, 0, 0 },
-	{ RPC_CAUSE_TOO_FEW_ROWS, IN(QUERY), 10, 0, 0 }, /* the last batch exceeds any table */
-	{ RPC_CAUSE_SNAPSHOT, IN(BINDING), 5, 0, 0 },
-	{ RPC_CAUSE_SNAPSHOT, IN(WRITE), 99, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(WRITE), 99, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(WRITE_IN_TXN), 2, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(LAKE_CHANGE), 19, 0, 0 },
-	{ RPC_CAUSE_LAKE_STALE, IN(LAKE_CHANGE), 2, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(ALTER), 49, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(ALTER_SCAN) | IN(COMPACT) | IN(JOB_CONTROL), 9, 0, 0 },
-	{ RPC_CAUSE_CONFLICT, IN(REORGANIZE), 3, 250,
-	  0 },                                         /* a compaction also counts as a change */
-	{ RPC_CAUSE_CONFLICT, IN(REFRESH), 19, 0, 0 }, /* another refresh was faster */
-	{ RPC_CAUSE_LIMIT, IN(REFRESH), 19, 0, 0 },    /* with half as many partitions */
-	{ RPC_CAUSE_STALE_BINDING, IN(STATEMENT), 99, 0, 0 },
-	{ RPC_CAUSE_NODE_LOST, IN(COPY), 3, 0, 0 },
+	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_INTEGERS, FROM(BIND) },
+	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS, FROM(BIND) },
+	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED, FROM(BIND) },
+	{ RPC_CAUSE_DECIMAL_TRIAL, IN(QUERY), 64, FROM(BIND) },
+	{ RPC_CAUSE_PARTLY_WIDENED, IN(QUERY) | IN(UNLOAD), 1, FROM(BIND) },
+	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_CASTS, FROM(BIND) },
+	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_IGNORES_CASTS, FROM(BIND) },
+	/* A single node uses no materialized view. The limit also covers policy barriers, guarded checks and unmerged views, which bind again. */
+	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 7, FROM(SNAPSHOT) },
+	/* The snapshot has the locations of replicas. */
+	{ RPC_CAUSE_NODE_LOST, IN(QUERY), 8, 250, FROM(SNAPSHOT) },
+	{ RPC_CAUSE_LOAN_FAILED, IN(QUERY), 8, FROM(SNAPSHOT) },
+	{ RPC_CAUSE_RESULT_LOST, IN(QUERY), 1, FROM(SNAPSHOT) },
+	{ RPC_CAUSE_BROADCAST, IN(QUERY), 2, FROM(PLACE) },
+	{ RPC_CAUSE_LAKE_STALE, IN(QUERY), 1, FROM(SNAPSHOT) },
+	/* The last batch exceeds any table. */
+	{ RPC_CAUSE_TOO_FEW_ROWS, IN(QUERY), 10, FROM(SNAPSHOT) },
+	{ RPC_CAUSE_SNAPSHOT, IN(SNAPSHOT), 5, FROM(SNAPSHOT) },
+	{ RPC_CAUSE_STALE_BINDING, IN(SNAPSHOT), 9, FROM(BIND) },
+	{ RPC_CAUSE_SNAPSHOT, IN(WRITE), 99, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(WRITE), 99, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(WRITE_IN_TXN), 2, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(LAKE_CHANGE), 19, FROM(BIND) },
+	{ RPC_CAUSE_LAKE_STALE, IN(LAKE_CHANGE), 2, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(ALTER), 49, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(ALTER_SCAN) | IN(COMPACT) | IN(JOB_CONTROL), 9, FROM(BIND) },
+	{ RPC_CAUSE_CONFLICT, IN(REORGANIZE), 3, 250, FROM(BIND) }, /* a compaction also counts as a change */
+	{ RPC_CAUSE_CONFLICT, IN(REFRESH), 19, FROM(BIND) }, /* another refresh was faster */
+	{ RPC_CAUSE_LIMIT, IN(REFRESH), 19, FROM(BIND) },    /* with half as many partitions */
+	{ RPC_CAUSE_STALE_BINDING, IN(STATEMENT), 99, FROM(BIND) },
+	{ RPC_CAUSE_NODE_LOST, IN(COPY), 3, FROM(BIND) },
 	/* Jobs pause themselves, so that they can be cancelled. An outage is also retried for BACKGROUND_PATIENCE_MS. */
-	{ RPC_CAUSE_UNAVAILABLE, IN(LOAD), 5, 0, 0 },
-	{ RPC_CAUSE_UNKNOWN, IN(LOAD), 5, 0, 0 },
-	{ RPC_CAUSE_UNAVAILABLE, IN(TASK), 4, 0, 0 },
-	{ RPC_CAUSE_UNKNOWN, IN(TASK), 4, 0, 0 },
-	{ RPC_CAUSE_OVERFLOW, IN(TASK), 4, 0, 0 }, /* assumed for any error of an older worker */
-	{ RPC_CAUSE_LIMIT, IN(TASK), 4, 0, 0 },
-	{ RPC_CAUSE_DENIED, IN(TASK), 4, 0, 0 },
-	{ RPC_CAUSE_LAKE, IN(TASK), 4, 0, 0 },
-	{ RPC_CAUSE_LAKE_STALE, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_UNAVAILABLE, IN(LOAD), 5, FROM(BIND) },
+	{ RPC_CAUSE_UNKNOWN, IN(LOAD), 5, FROM(BIND) },
+	{ RPC_CAUSE_UNAVAILABLE, IN(TASK), 4, FROM(BIND) },
+	{ RPC_CAUSE_UNKNOWN, IN(TASK), 4, FROM(BIND) },
+	{ RPC_CAUSE_OVERFLOW, IN(TASK), 4, FROM(BIND) }, /* assumed for any error of an older worker */
+	{ RPC_CAUSE_LIMIT, IN(TASK), 4, FROM(BIND) },
+	{ RPC_CAUSE_DENIED, IN(TASK), 4, FROM(BIND) },
+	{ RPC_CAUSE_LAKE, IN(TASK), 4, FROM(BIND) },
+	{ RPC_CAUSE_LAKE_STALE, IN(TASK), 4, FROM(BIND) },
 };
 
 static const char *const names[RPC_CAUSES] = {
@@ -125,6 +129,7 @@ bool sql_retry_again(struct sql_retry *r, enum rpc_cause cause)
 	if (r->spent[cause] < UINT8_MAX)
 		r->spent[cause]++;
 	r->overflow |= rule->overflow;
+	r->resume = rule->resume;
 	if (r->history) {
 		r->history->retries[cause]++;
 		r->history->overflow |= rule->overflow;

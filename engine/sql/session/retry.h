@@ -1,4 +1,4 @@
-/* When work runs again. The table in retry.c has every cause, with its limit and pause:
+/* When work runs again. The table in retry.c has every cause, with its limit, its pause and the step at which a query resumes:
  *
  *	struct sql_retry retry = { .scope = SQL_RETRY_WRITE };
  *	do
@@ -23,7 +23,7 @@ enum sql_step { SQL_STEP_BIND, SQL_STEP_SNAPSHOT, SQL_STEP_OPTIMIZE, SQL_STEP_PL
 
 /* What a retry discards. */
 enum sql_retry_scope {
-	SQL_RETRY_BINDING,      /* the copies of a query's tables */
+	SQL_RETRY_SNAPSHOT,     /* a query's snapshot, and its binding if that is stale */
 	SQL_RETRY_QUERY,        /* the plan and what its tasks have produced, but not its slots */
 	SQL_RETRY_UNLOAD,       /* also the types of the exported columns, and the files */
 	SQL_RETRY_WRITE,        /* the query, its snapshot and its rows, but not the table lock */
@@ -54,6 +54,7 @@ struct sql_retry {
 	unsigned overflow;                 /* BIND_WRAPS and the like, for the next attempt */
 	bool barriers;                     /* of struct bind_catalog, likewise */
 	struct sql_policy_use policies;    /* of the last attempt of a query */
+	enum sql_step resume;              /* The step at which the next attempt of a query begins. */
 	uint8_t spent[RPC_CAUSES];
 	int64_t outage_ms; /* when the first outage began, on the monotonic clock */
 };

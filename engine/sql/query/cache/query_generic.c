@@ -42,6 +42,7 @@ static bool adopt(struct sql_query *q, struct sql_plan *p, struct buf *key)
 	sql_plan_drop(q->generic);
 	q->generic = policies ? sql_plan_instance(p, &own) : sql_plan_use(p);
 	q->generic_state = SQL_GENERIC_CACHED;
+	q->generic_is_stale = false;
 	return true;
 }
 
@@ -97,7 +98,7 @@ static bool entitlements_hold(struct sql_query *q, const struct sql_dependencies
 }
 
 /* The query may have waited since it found the plan. Its definitions and entitlements must be no older than the rows that it has opened. */
-static bool still_holds(struct sql_query *q)
+bool sql_query_generic_holds(struct sql_query *q)
 {
 	const struct sql_dependencies *all = &q->generic->entry.dependencies;
 	const int64_t now = meta_ddl_index(q->cx->server->meta);
@@ -112,7 +113,7 @@ void sql_query_refresh_generic(struct sql_query *q)
 {
 	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
 	if (!q->generic || q->attempt.planned != q->generic || q->attempt.bound ||
-	    q->generic->generic->lookup || still_holds(q))
+	    q->generic->generic->lookup || sql_query_generic_holds(q))
 		return;
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
 	(void)adopt(q, p, NULL);
@@ -205,7 +206,7 @@ bool sql_query_from_generic(struct sql_query *q)
 		meta_reader_begin(q->reader.meta, &q->reader);
 	const int64_t ddl_index = q->generic_index; /* This precedes the placement of the task. */
 	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
-	if (!d || !still_holds(q) || needs_new_plan(q, g, d->cost.scan_rows)) {
+	if (!d || !sql_query_generic_holds(q) || needs_new_plan(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
 	}
@@ -220,44 +221,6 @@ bool sql_query_from_generic(struct sql_query *q)
 	q->attempt.ddl_index = ddl_index;
 	q->retry.policies = q->generic->policies;
 	sql_query_report(q, q->generic->advice);
-	sql_generic_used++;
-	return true;
-}
-
-/* A mask follows its column through the earlier schemas of an Iceberg table. */
-static uint64_t schemas_of(const struct sql_query *q)
-{
-	uint64_t sum = 0;
-	for (size_t i = 0; i < q->attempt.externals.n; i++) {
-		const struct sql_external *x = q->attempt.externals.v[i];
-		DATA_EACH(schema, json_object_get(x->table->metadata, "schemas"))
-			sum += str_hash(str_of(x->name),
-			                (uint64_t)data_get_int(schema, "schema-id", 0));
-	}
-	return sum;
-}
-
-bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *catalog)
-{
-	q->attempt.is_generic = false;
-	if (!q->generic)
-		return false;
-	struct sql_generic *g = q->generic->generic;
-	_cleanup_(plan_query_freep) struct plan_query *bound =
-		plan_generic_query(g->plan, catalog, q->parameters.texts);
-	/* An external table changes without DDL, so nothing else would replace the plan. */
-	if (!bound || schemas_of(q) != g->schemas)
-		g->outdated = true;
-	if (!bound || !still_holds(q)) {
-		sql_lake_clear(q);
-		return false;
-	}
-	q->attempt.bound = TAKE_PTR(bound);
-	q->attempt.is_generic = true;
-	sql_dependencies_merge(q->cx->dependencies, &q->generic->entry.dependencies);
-	q->retry.policies = q->generic->policies;
-	sql_query_report(q, q->generic->advice);
-	q->is_volatile |= !q->generic->repeatable;
 	sql_generic_used++;
 	return true;
 }
@@ -317,7 +280,7 @@ static struct sql_plan *make(struct sql_query *q, bool one_task)
 	};
 	sql_marker_init(&marker, &q->parameters, tree);
 	const int rc = sql_query_bind_normalized(&marked);
-	const uint64_t schemas = schemas_of(&marked);
+	const uint64_t schemas = sql_lake_schemas(&marked);
 	marked.marker = NULL;
 	sql_lake_clear(&marked);
 	sql_marker_dependencies(&marker, q->cx->dependencies, &dependencies);
@@ -367,9 +330,9 @@ void sql_query_keep_generic(struct sql_query *q)
 		return;
 	}
 	const bool one_task = !q->attempt.externals.n && is_one_task(q);
-	if (q->attempt.is_generic && (!one_task || awaits_views(q, q->generic->generic)))
+	if (q->bind.is_generic && (!one_task || awaits_views(q, q->generic->generic)))
 		return;
-	if (!q->attempt.is_generic && was_made_meanwhile(q))
+	if (!q->bind.is_generic && was_made_meanwhile(q))
 		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;

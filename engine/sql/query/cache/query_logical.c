@@ -1,10 +1,12 @@
-/* DuckDB optimizes a statement over empty tables, so its logical plan survives loads and is cached. */
+/* The optimize step. DuckDB optimizes a statement over empty tables, so its logical plan survives loads and is cached. */
 #include <errno.h>
 
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/print.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/copy.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/planner/query/clone.h"
 #include "engine/sql/plancache/logical.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/query_priv.h"
@@ -42,24 +44,63 @@ static int cached_plan(struct sql_query *q, const json_t *ddl, const json_t *ast
 }
 
 /* A first run has parameters too, so that the plan does not depend on the state of the cache. */
+static int optimize(struct sql_query *q, const json_t *ddl, const json_t *ast,
+                    const struct sql_logical *l, json_t **ret_plan, struct err *err)
+{
+	_cleanup_json_ json_t *plan = NULL;
+	int rc = cached_plan(q, ddl, l->statement, &plan, err);
+	if (rc == 0) {
+		sql_logical_put_limit(l, plan);
+		*ret_plan = sql_logical_instance(plan, l->values);
+		rc = *ret_plan ? 0 : -EINVAL;
+	}
+	/* Some of DuckDB's rules need the values. */
+	return rc == -EINVAL && json_array_size(l->values) ? cached_plan(q, ddl, ast, ret_plan, err)
+	                                                   : rc;
+}
+
+static json_t *find_optimized(const struct sql_query *q, const json_t *ddl,
+                              const struct sql_logical *l)
+{
+	for (size_t i = 0; i < q->optimized.n; i++) {
+		const struct sql_optimized *o = &q->optimized.v[i];
+		if (o->input.limit == l->limit && o->input.offset == l->offset &&
+		    json_equal(o->input.values, l->values) && json_equal(o->tables, ddl) &&
+		    json_equal(o->input.statement, l->statement))
+			return o->plan;
+	}
+	return NULL;
+}
+
 int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                        struct err *err)
 {
 	struct sql_query *q = arg;
-	q->steps[SQL_STEP_OPTIMIZE]++;
-	if (q->text.len > SQL_PLANS_TEXT)
+	if (q->text.len > SQL_PLANS_TEXT) {
+		q->steps[SQL_STEP_OPTIMIZE]++;
 		return exec_plan(q->cx->server->parser, ddl, ast, ret_plan, err);
-	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
-	_cleanup_json_ json_t *plan = NULL;
-	int rc = cached_plan(q, ddl, l.statement, &plan, err);
-	if (rc == 0) {
-		sql_logical_put_limit(&l, plan);
-		*ret_plan = sql_logical_instance(plan, l.values);
-		rc = *ret_plan ? 0 : -EINVAL;
 	}
-	/* Some of DuckDB's rules need the values. */
-	return rc == -EINVAL && json_array_size(l.values) ? cached_plan(q, ddl, ast, ret_plan, err)
-	                                                  : rc;
+	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
+	*ret_plan = json_incref(find_optimized(q, ddl, &l));
+	if (*ret_plan)
+		return 0;
+	q->steps[SQL_STEP_OPTIMIZE]++;
+	const int rc = optimize(q, ddl, ast, &l, ret_plan, err);
+	if (rc < 0)
+		return rc;
+	vec_push(&q->optimized, ((struct sql_optimized){ ast_copy(ddl), l, json_incref(*ret_plan) }));
+	l = (struct sql_logical){ 0 };
+	return 0;
+}
+
+void sql_query_clear_optimized(struct sql_query *q)
+{
+	for (size_t i = 0; i < q->optimized.n; i++) {
+		json_decref(q->optimized.v[i].tables);
+		sql_logical_clear(&q->optimized.v[i].input);
+		json_decref(q->optimized.v[i].plan);
+	}
+	vec_free(&q->optimized);
 }
 
 static int find_parameters(void *mask, json_t *node, struct err *err)
@@ -75,7 +116,7 @@ int sql_query_make_logical(struct sql_query *q, const json_t *ddl, const json_t 
                            struct sql_generic_logical *ret, struct err *err)
 {
 	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
-	_cleanup_json_ json_t *statement = plan_generic_values(l.statement, q->parameters.texts);
+	_cleanup_json_ json_t *statement = plan_with_values(l.statement, q->parameters.texts);
 	_cleanup_json_ json_t *plan = NULL;
 	int rc = cached_plan(q, ddl, statement, &plan, err);
 	if (rc < 0)

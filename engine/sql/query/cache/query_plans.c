@@ -194,7 +194,7 @@ int sql_query_plan_shared(struct sql_query *q)
 	bool mine = key && cache_claim(cache, &claim) == CACHE_MINE;
 	if (key && !mine)
 		(void)cache_wait(cache, &claim, WAIT_MS);
-	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
+	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q, SQL_STEP_SNAPSHOT);
 	if (rc == 0 && !q->attempt.planned && q->attempt.dag->cached.ranges) {
 		cached_digests[q->statement % DIGESTS] = q->statement;
 		if (mine)

@@ -1,4 +1,4 @@
-/* A SELECT binds a table with many partitions without its files, and copies only those that partition pruning leaves.
+/* The snapshot of a SELECT copies the files of a table with many partitions only after partition pruning.
  *
  * Thread: the session's. */
 #ifndef ROOST_ENGINE_SQL_DEFERRED_H
@@ -6,14 +6,10 @@
 
 #include "engine/planner/query/query.h"
 
-enum { SQL_DEFERRED_PARTITIONS = 128 }; /* at least */
-
-/* plan_table_copy() without files. Under the catalog's read lock. */
-struct plan_table *sql_table_outline(const struct meta_table *t);
-/* describe.c: bind_catalog's table. */
-int sql_deferred_table(void *server, const char *db, const char *name, struct plan_table **ret,
-                       struct err *err);
-/* False: columns or partitions have changed since q was bound, which has to be repeated. */
+/* If the table has many partitions, gives its copy all that pruning needs except the files, and returns true. The caller holds the
+ * catalog's read lock. */
+bool sql_defer_files(struct plan_table *copy, const struct meta_table *t);
+/* Adds the files that pruning has left. Returns false if a table has changed, so that the snapshot would be inconsistent. */
 bool sql_deferred_files(struct meta *m, struct plan_query *q);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include "engine/parser/grammar/partition.h"
 #include "engine/catalog/state/hidden.h"
+#include "engine/planner/query/clone.h"
 #include "engine/sql/query/cache/depends.h"
-#include "engine/sql/query/fileset/deferred.h"
 #include "engine/sql/query/pruning.h"
 #include "engine/sql/session/transaction.h"
 #include "lib/data/json.h"
@@ -165,7 +165,7 @@ int sql_partitions_view(void *query, const char *db, const char *name, struct pl
 	if (sql_txn_table(txn, source, &seen, err) < 0 ||
 	    sql_partitions_condition(&seen.table, names, q->cx->zone, &text, err) < 0)
 		return err->code;
-	*ret = sql_table_outline(t);
+	*ret = plan_table_outline(t);
 	(*ret)->view = xcalloc(1, sizeof(struct meta_view));
 	*(*ret)->view = (struct meta_view){ buf_take(&text), xstrdup(db), .invoker = !temporary };
 	return 0;

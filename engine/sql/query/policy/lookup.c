@@ -141,7 +141,7 @@ static bool reads_keys_by_dialect(const struct plan_query *bound)
 /* A lookup checks no privileges, but the tables of an external view need those of its reader. */
 static bool may_replace_subquery(const struct sql_query *q)
 {
-	return !q->attempt.reads_external_view && !reads_keys_by_dialect(q->attempt.bound) &&
+	return !q->bind.reads_external_view && !reads_keys_by_dialect(q->attempt.bound) &&
 	       is_small(q);
 }
 
@@ -150,7 +150,7 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	_cleanup_json_ json_t *rows = json_array();
 	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done },
 		              .rows = rows };
-	int rc = f->optional ? sql_query_plan(q) : sql_query_bind(q);
+	int rc = f->optional ? sql_query_plan(q, SQL_STEP_BIND) : sql_query_bind(q);
 	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !may_replace_subquery(q))) {
 		*ret = rc ? json_false() : json_null();
 		return 0;
@@ -172,7 +172,7 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	}
 	if (sql_query_watched(q, rc) < 0)
 		return rc;
-	/* Each attempt binds the query again, and a view may have replaced a table meanwhile. */
+	/* The run has bound the query again, and a view may have replaced a table meanwhile. */
 	*ret = f->optional && !may_replace_subquery(q) ? json_null() : rows_of(f, &r, &q->attempt);
 	return 0;
 }
@@ -214,6 +214,7 @@ int sql_fold_lookup(const struct sql_fold *f, json_t *query, json_t **ret)
 		*ret = json_null();
 		return 0;
 	}
+	f->q->bind.reads_entitlements = true;
 	const char *kind = f->optional ? "small lookup" : f->hidden ? "hidden lookup" : "lookup";
 	autofree char *text = data_json_text(owned), *key = sql_cache_key(cx, kind, text);
 	_cleanup_(sql_blob_dropp) struct sql_blob *known =

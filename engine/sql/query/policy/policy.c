@@ -77,6 +77,7 @@ static int resolve_and_record(struct sql_query *q, const char *attachment, json_
 
 int sql_policy_resolve(struct sql_query *q, json_t *policy)
 {
+	q->bind.reads_entitlements = true;
 	if (!q->cx->dependencies)
 		return resolve(q, policy);
 	autofree char *attachment = data_json_text(policy);
