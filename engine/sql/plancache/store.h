@@ -43,6 +43,8 @@ void sql_store_put(struct sql_store *s, const char *key, struct sql_entry *e, si
 /* Returns whether an earlier call had the same key and variant. Entries of statements that never recur would displace useful ones. */
 bool sql_store_recurs(struct sql_store *s, const char *key,
                       const struct sql_dependencies *dependencies);
+/* Returns whether sql_store_recurs() has recorded the key without dependencies. It records nothing. */
+bool sql_store_has_seen(struct sql_store *s, const char *key);
 
 /* An entry of plain bytes, which are followed by a zero. */
 struct sql_blob {

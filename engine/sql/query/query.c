@@ -45,6 +45,7 @@ void sql_query_discard(struct sql_query *q, enum sql_step from)
 		return;
 	sql_query_clear_optimized(q);
 	plan_query_free(q->bind.query);
+	sql_marker_release(&q->bind.marker);
 	q->bind = (struct sql_bind_result){ 0 };
 }
 

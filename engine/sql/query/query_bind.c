@@ -1,5 +1,6 @@
 /* The bind step: resolves names and types, checks privileges and applies policies. Its result has no files, so it survives loads. */
 #include "engine/catalog/state/level.h"
+#include "engine/parser/ast/copy.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/binding.h"
@@ -16,9 +17,12 @@ static int bind_tree(struct sql_query *q, bool normalizes)
 	plan_query_free(TAKE_PTR(q->attempt.bound));
 	q->steps[SQL_STEP_BIND]++;
 	int rc = q->ast ? 0 : sql_query_parse(q);
-	if (rc == 0)
-		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
-		                json_deep_copy(q->ast), &q->attempt.bound, q->err);
+	if (rc == 0) {
+		json_t *tree = ast_copy(q->ast);
+		if (q->bind.has_parameters)
+			sql_marker_init(&q->bind.marker, &q->parameters, tree);
+		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text), tree, &q->attempt.bound, q->err);
+	}
 	if (sql_binding_verify(cx->binding, cx->server->meta, q->err) < 0)
 		return q->err->code;
 	if (rc < 0)
@@ -35,6 +39,7 @@ int sql_query_bind_normalized(struct sql_query *q)
 
 int sql_query_bind(struct sql_query *q)
 {
+	q->bind.has_parameters = false;
 	const int rc = bind_tree(q, false);
 	return rc < 0 ? rc : sql_lake_files(q);
 }
@@ -44,13 +49,20 @@ int sql_step_bind(struct sql_query *q)
 	struct sql_bind_result *b = &q->bind;
 	if (q->generic && !q->generic_is_stale) {
 		*b = (struct sql_bind_result){ .is_generic = true,
+.has_parameters = true,
 			                       .schemas = q->generic->generic->schemas,
 			                       .policies = q->generic->policies };
 		return 0;
 	}
-	*b = (struct sql_bind_result){ .wants_outlines = true, .ddl_index = q->attempt.ddl_index };
+	*b = (struct sql_bind_result){ .wants_outlines = true, .has_parameters = sql_query_wants_generic(q), .ddl_index = q->attempt.ddl_index };
 	q->retry.policies = (struct sql_policy_use){ 0 };
-	const int rc = bind_tree(q, true);
+	int rc = bind_tree(q, true);
+	/* A parameter can keep equal expressions from matching, as in GROUP BY. */
+	if (rc < 0 && b->has_parameters && rc != SQL_ERR(1317) && q->err->cause == RPC_CAUSE_NONE) {
+		b->has_parameters = false;
+		*q->err = (struct err)ERR_INIT;
+		rc = bind_tree(q, true);
+	}
 	b->wants_outlines = false;
 	if (rc < 0)
 		return rc;

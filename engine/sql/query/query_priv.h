@@ -22,7 +22,7 @@ struct xchg_reader;
 
 enum sql_generic_state {
 	SQL_GENERIC_UNSEEN,  /* no query with its key has run lately */
-	SQL_GENERIC_DUE,     /* a generic plan is made after this run, unless it is the first */
+	SQL_GENERIC_DUE,     /* If the key recurs, this run's binding becomes the generic plan. */
 	SQL_GENERIC_REFUSED, /* none has its task */
 	SQL_GENERIC_CACHED,
 };
@@ -34,6 +34,9 @@ struct sql_bind_result {
 	bool wants_outlines;      /* The binder is running for this step, and gets tables without files. */
 	int64_t ddl_index;        /* The meta_ddl_index() before binding. */
 	uint64_t schemas;         /* The sql_lake_schemas() that binding saw. */
+	/* The state of a binding that was to become a generic plan; otherwise its `parameters` is NULL. */
+	struct sql_marker marker;
+	bool has_parameters; /* That binding has succeeded. */
 	struct sql_policy_use policies;
 	bool reads_entitlements; /* A policy or view has become constants, which loads can outdate. */
 	bool reads_external_view;
@@ -117,8 +120,6 @@ struct sql_query {
 	struct sql_plan *generic; /* that serves it, or NULL */
 	int64_t generic_index;    /* The meta_ddl_index() at which `generic` was valid. */
 	bool generic_is_stale;    /* A snapshot has found that it no longer is. */
-	/* The marker while the query is bound for a generic plan, or NULL. */
-	struct sql_marker *marker;
 	bool skips_lookups; /* Validating an entry must not look up entitlements. */
 	unsigned variant;   /* of its text's plans */
 
@@ -292,6 +293,8 @@ void sql_query_find_generic(struct sql_query *q);
 /* Looks up the generic plan again after a wait. DDL outdates the plans of all waiting queries, and only the first needs to make a new one. */
 void sql_query_refresh_generic(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
+/* Returns whether the query has recurred, so that its binding should have parameters and be cached. */
+bool sql_query_wants_generic(const struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);
 /* Returns whether q->generic's definitions and entitlements are still current. Call it after reading the tables' files. */
 bool sql_query_generic_holds(struct sql_query *q);

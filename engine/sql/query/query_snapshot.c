@@ -22,7 +22,7 @@ static void copy_binding(struct sql_query *q)
 	}
 	const struct plan_query *from =
 		q->bind.is_generic ? plan_generic_query(q->generic->generic->plan) : q->bind.query;
-	a->bound = plan_query_clone(from, q->bind.is_generic ? q->parameters.texts : NULL);
+	a->bound = plan_query_clone(from, q->bind.has_parameters ? q->parameters.texts : NULL);
 	for (size_t i = 0; i < from->n_tables; i++)
 		for (size_t k = 0; k < a->externals.n; k++)
 			if (a->externals.v[k]->bound == from->tables[i])

@@ -243,7 +243,7 @@ static bool is_one_task(const struct sql_query *q)
 			return false;
 	return d->n_stages == 1 && d->stages[0].n_tasks == 1 && d->stages[0].ast &&
 	       d->stages[0].place == (shared_data ? META_CN : META_BE) && !d->cached.ranges &&
-	       !q->attempt.views.used && !q->attempt.prunes_each_run &&
+	       !q->attempt.externals.n && !q->attempt.views.used && !q->attempt.prunes_each_run &&
 	       (!q->width || (shared_data && q->settings.goal == COORD_FAST));
 }
 
@@ -256,9 +256,10 @@ static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
 }
 
 /* For each scan, the condition that prunes its partitions in each run, or null. */
-static json_t *pruning_of(struct sql_query *marked)
+static json_t *pruning_of(struct sql_query *q)
 {
-	_cleanup_pruner_ struct plan_pruner p = sql_pruner(marked);
+	_cleanup_pruner_ struct plan_pruner p = sql_pruner(q);
+	p.q = q->bind.query;
 	json_t *pruning = json_array();
 	for (const struct plan_scan *s = p.q->scans; s && s < p.q->scans + p.q->n_scans; s++) {
 		_cleanup_json_ json_t *all = s->table->partitions ? ast_and(s->conditions) : NULL;
@@ -268,51 +269,51 @@ static json_t *pruning_of(struct sql_query *marked)
 	return pruning;
 }
 
-/* Binds the query with its parameters marked, and gives it the computed ones. The entry has the dependencies of both bindings. */
-static struct sql_plan *make(struct sql_query *q, bool one_task)
-{
-	struct err err = ERR_INIT;
-	_cleanup_json_ json_t *tree = json_deep_copy(q->ast);
-	_cleanup_(sql_marker_release) struct sql_marker marker;
-	_cleanup_(sql_dependencies_clear) struct sql_dependencies dependencies = { 0 };
-	struct sql_query marked = {
-		.cx = q->cx, .text = q->text, .ast = tree, .marker = &marker, .err = &err
-	};
-	sql_marker_init(&marker, &q->parameters, tree);
-	const int rc = sql_query_bind_normalized(&marked);
-	const uint64_t schemas = sql_lake_schemas(&marked);
-	marked.marker = NULL;
-	sql_lake_clear(&marked);
-	sql_marker_dependencies(&marker, q->cx->dependencies, &dependencies);
-	struct sql_plan *p = sql_query_entry(q, &dependencies);
-	p->policies = marked.retry.policies;
-	if (rc < 0) {
-		plan_query_free(marked.attempt.bound);
-		return p;
-	}
-	if (!q->attempt.views.versions.n) /* only materialized views need it */
-		json_decref(TAKE_PTR(marked.attempt.bound->unmerged));
-	json_t *pruning = one_task ? pruning_of(&marked) : NULL;
-	p->generic = sql_generic_new(marked.attempt.bound, pruning, &marker);
-	p->generic->schemas = schemas;
-	return p;
-}
-
-static bool recurs(const struct sql_query *q, const char *key)
-{
-	_cleanup_(sql_dependencies_clear) struct sql_dependencies shapes = { 0 };
-	sql_depend_on_shapes(q->cx, &shapes);
-	return sql_store_recurs(q->cx->server->plans, key, &shapes);
-}
-
 /* A materialized view may serve other values, or these after its next refresh. */
 static bool awaits_views(const struct sql_query *q, const struct sql_generic *g)
 {
 	return q->attempt.views.versions.n && !g->lookup;
 }
 
-/* At the start of a burst every session finds the plan missing, and only the first to finish need make it. */
-static bool was_made_meanwhile(struct sql_query *q)
+/* Takes the statement's binding, and adds what this run has shown about its task. */
+static struct sql_generic *generic_of(struct sql_query *q)
+{
+	const struct coord_dag *d = q->attempt.dag;
+	if (!q->attempt.views.versions.n) /* Only materialized views need that tree. */
+		json_decref(TAKE_PTR(q->bind.query->unmerged));
+	json_t *pruning = is_one_task(q) ? pruning_of(q) : NULL;
+	struct sql_generic *g = sql_generic_new(TAKE_PTR(q->bind.query), pruning, &q->bind.marker);
+	g->tried_task &= !awaits_views(q, g);
+	if (g->parts && (!g->tried_task || (aggregation_of(d) && !adopt_aggregation(q, g))))
+		json_decref(TAKE_PTR(g->parts));
+	g->tried_cache = may_cache(q, d->cost.scan_rows) && !sql_query_planned_as_fast(d);
+	g->tried_aggregation = may_aggregate(q, d->cost.scan_rows);
+	g->scan_rows = d->cost.scan_rows;
+	g->schemas = q->bind.schemas;
+	g->digest = q->statement;
+	return g;
+}
+
+bool sql_query_wants_generic(const struct sql_query *q)
+{
+	return q->generic_state == SQL_GENERIC_DUE &&
+	       (q->generic || sql_store_has_seen(q->cx->server->plans, q->parameters.key.p));
+}
+
+/* Records this run, and returns whether an account with policies of the same shapes has run the query before. */
+static bool recurs(struct sql_query *q)
+{
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies shapes = { 0 };
+	const char *key = buf_cstr(&q->parameters.key);
+	sql_depend_on_shapes(q->cx, &shapes);
+	const bool recurred = sql_store_recurs(q->cx->server->plans, key, &shapes);
+	if (!recurred) /* The next run asks before it knows its policies. */
+		(void)sql_store_recurs(q->cx->server->plans, key, NULL);
+	return recurred;
+}
+
+/* At the start of a burst every session finds the plan missing, and only the first to finish need cache it. */
+static bool was_cached_meanwhile(struct sql_query *q)
 {
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
 	return p != NULL;
@@ -325,30 +326,25 @@ void sql_query_keep_generic(struct sql_query *q)
 	q->generic_state = SQL_GENERIC_REFUSED;
 	if (q->cx->dependencies->unknown || q->warned || q->refused)
 		return;
-	if (!q->generic && !recurs(q, buf_cstr(&q->parameters.key))) {
+	if (q->bind.is_generic) {
+		/* The cached plan lacks the task that this run had, so the next run replaces it. */
+		if (is_one_task(q) && !awaits_views(q, q->generic->generic)) {
+			q->generic->generic->outdated = true;
+			q->generic_state = SQL_GENERIC_UNSEEN;
+		}
+		return;
+	}
+	if ((!q->generic && !recurs(q)) || !q->bind.marker.parameters) {
 		q->generic_state = SQL_GENERIC_UNSEEN;
 		return;
 	}
-	const bool one_task = !q->attempt.externals.n && is_one_task(q);
-	if (q->bind.is_generic && (!one_task || awaits_views(q, q->generic->generic)))
+	if (was_cached_meanwhile(q))
 		return;
-	if (!q->bind.is_generic && was_made_meanwhile(q))
-		return;
-	if (!q->ast && sql_query_parse(q) < 0)
-		return;
-	struct sql_plan *p = make(q, one_task);
-	struct sql_generic *g = p->generic;
-	if (g) {
-		g->tried_task &= !awaits_views(q, g);
-		if (g->parts && (!g->tried_task ||
-		                 (aggregation_of(q->attempt.dag) && !adopt_aggregation(q, g))))
-			json_decref(TAKE_PTR(g->parts));
-		g->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows) &&
-		                 !sql_query_planned_as_fast(q->attempt.dag);
-		g->tried_aggregation = may_aggregate(q, q->attempt.dag->cost.scan_rows);
-		g->scan_rows = q->attempt.dag->cost.scan_rows;
-		g->digest = q->statement;
-		q->generic_state = g->parts ? SQL_GENERIC_CACHED : SQL_GENERIC_REFUSED;
-	}
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies dependencies = { 0 };
+	sql_marker_dependencies(&q->bind.marker, q->cx->dependencies, &dependencies);
+	struct sql_plan *p = sql_query_entry(q, &dependencies);
+	p->generic = q->bind.has_parameters ? generic_of(q) : NULL;
+	if (p->generic && p->generic->parts)
+		q->generic_state = SQL_GENERIC_CACHED;
 	sql_plans_put(q->cx->server->plans, buf_cstr(&q->parameters.key), p);
 }

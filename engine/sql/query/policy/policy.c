@@ -83,10 +83,10 @@ int sql_policy_resolve(struct sql_query *q, json_t *policy)
 	autofree char *attachment = data_json_text(policy);
 	const int rc = resolve_and_record(q, attachment, policy);
 	/* A policy that is the same for everybody is no question of its own, and its constants stay. */
-	if (rc == 0 && q->marker &&
+	if (rc == 0 && q->bind.has_parameters &&
 	    sql_dependencies_find(q->cx->dependencies,
 	                          &(struct sql_dependency){ SQL_ON_POLICY, .text = attachment }))
-		sql_marker_add_policy(q->marker, attachment, policy);
+		sql_marker_add_policy(&q->bind.marker, attachment, policy);
 	return rc;
 }
 
