@@ -46,12 +46,18 @@ static int skip_entry(void *arg, const struct s3_xml_entry *entry)
 	return 0;
 }
 
-/* Known before any entry is passed on, so that another try repeats none. The usual end spares parsing a page twice. */
+/* The usual end of a listing spares parsing it several times. */
+static bool may_have_failed_listing(const struct s3_spec *spec, const struct http_reply *reply)
+{
+	return spec->lists && reply->status == 200 &&
+	       !str_ends(str_trim(buf_str(&reply->body)), "</ListBucketResult>");
+}
+
+/* This must be known before any entry is passed on, so that another try repeats none. */
 static bool is_broken_listing(const struct s3_spec *spec, const struct http_reply *reply)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
-	return spec->lists && reply->status == 200 &&
-	       !str_ends(str_trim(buf_str(&reply->body)), "</ListBucketResult>") &&
+	return may_have_failed_listing(spec, reply) &&
 	       s3_xml_list(buf_str(&reply->body), skip_entry, NULL, &token, NULL) < 0;
 }
 
@@ -59,7 +65,7 @@ static bool is_broken_listing(const struct s3_spec *spec, const struct http_repl
 static int status_of(const struct s3_spec *spec, const struct http_reply *reply)
 {
 	struct s3_xml_error e = { .code = "" };
-	if (reply->status == 200 && (spec->lists || strcmp(spec->method, "POST") == 0))
+	if (may_have_failed_listing(spec, reply) || (reply->status == 200 && strcmp(spec->method, "POST") == 0))
 		s3_xml_error(buf_str(&reply->body), &e);
 	return !*e.code ? reply->status : strcmp(e.code, "PreconditionFailed") == 0 ? 412 : 500;
 }

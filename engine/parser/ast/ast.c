@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "engine/parser/ast/copy.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -127,9 +128,9 @@ json_t *ast_and(const json_t *conjuncts)
 	if (json_array_size(conjuncts) == 0)
 		return NULL;
 	if (json_array_size(conjuncts) == 1)
-		return json_deep_copy(json_array_get(conjuncts, 0));
+		return ast_copy(json_array_get(conjuncts, 0));
 	return json_pack("{s:s, s:s, s:s, s:o}", "class", "CONJUNCTION", "type", "CONJUNCTION_AND",
-	                 "alias", "", "children", json_deep_copy(conjuncts));
+	                 "alias", "", "children", ast_copy(conjuncts));
 }
 
 bool ast_column(const json_t *node, const char **ret_relation, const char **ret_column)
@@ -226,7 +227,7 @@ json_t *ast_new_case(json_t *when, json_t *then, json_t *otherwise)
 json_t *ast_new_not_null(const json_t *e)
 {
 	return json_pack("{s:s, s:s, s:s, s:[o]}", "class", "OPERATOR", "type",
-	                 "OPERATOR_IS_NOT_NULL", "alias", "", "children", json_deep_copy(e));
+	                 "OPERATOR_IS_NOT_NULL", "alias", "", "children", ast_copy(e));
 }
 
 json_t *ast_new_operator(const char *name, json_t *left, json_t *right)

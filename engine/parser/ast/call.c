@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/copy.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 #include "lib/data/shared_copy.h"
@@ -120,5 +121,5 @@ json_t *ast_lower(json_t *tree, ast_implementation choose, int level)
 json_t *ast_expanded(const json_t *tree)
 {
 	_cleanup_json_ json_t *shared = ast_lower((json_t *)(uintptr_t)tree, NULL, 0);
-	return json_deep_copy(shared);
+	return ast_copy(shared);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/copy.h"
 #include "engine/common/types/names.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
@@ -377,7 +378,7 @@ static void push_filters(struct plan_scan *s, const json_t *conjuncts)
 {
 	DATA_EACH(c, conjuncts)
 		if (plan_is_scan_filter(s->name, c))
-			json_array_append_new(s->filters, json_deep_copy(c));
+			json_array_append_new(s->filters, ast_copy(c));
 }
 
 static json_t *joined(const json_t *a, const json_t *b)

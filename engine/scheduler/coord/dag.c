@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <openssl/sha.h>
-
 #include "engine/common/exec/form.h"
 #include "engine/common/exec/print.h"
 #include "engine/common/rpc.h"
@@ -16,6 +14,7 @@
 #include "engine/common/exec/chunks.h"
 #include "engine/scheduler/coord/coord_priv.h"
 #include "lib/data/json.h"
+#include "lib/data/sha256.h"
 
 /* What a worker reads, less the levels of the request around a fragment. */
 enum { LEVELS_MAX = JSON_DEPTH_MAX - 16 };
@@ -182,8 +181,8 @@ static void stage_digest(const struct coord_dag *d, struct coord_stage *s)
 		json_pack("{s:O*, s:s*, s:O, s:O}", "ast", s->sql ? NULL : s->ast, "sql", s->sql,
 	                  "reads", s->reads, "links", links);
 	autofree char *text = data_json_text(all);
-	unsigned char hash[SHA256_DIGEST_LENGTH];
-	SHA256((const unsigned char *)text, strlen(text), hash);
+	unsigned char hash[DATA_SHA256_BYTES];
+	data_sha256(str_of(text), hash);
 	for (size_t i = 0; i < sizeof(hash); i++)
 		snprintf(s->digest + 2 * i, 3, "%02x", hash[i]);
 }

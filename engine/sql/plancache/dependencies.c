@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <openssl/sha.h>
-
 #include "lib/base/mem.h"
+#include "lib/data/sha256.h"
 
 enum { DEPENDENCIES_MAX = 2048 };
 
@@ -17,9 +16,8 @@ struct sql_answer sql_answer_number(int64_t number)
 struct sql_answer sql_answer_digest(struct str text)
 {
 	struct sql_answer a;
-	_Static_assert(sizeof(a.words) == SHA256_DIGEST_LENGTH, "an answer holds a digest");
-	if (!SHA256((const unsigned char *)text.p, text.len, (unsigned char *)a.words))
-		abort(); /* A small allocation has failed. */
+	_Static_assert(sizeof(a.words) == DATA_SHA256_BYTES, "an answer holds a digest");
+	data_sha256(text, (unsigned char *)a.words);
 	return a;
 }
 

@@ -5,6 +5,7 @@
 #include "engine/common/types/types.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/copy.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/query/clone.h"
@@ -111,7 +112,7 @@ static void make_parameter(struct sql_logical *l, json_t *e, const char *type, j
 	_cleanup_json_ json_t *origin =
 		ast_walk(e, stop_at_parameter, NULL, NULL) == 0
 			? json_null()
-			: json_pack("{s:o, s:s}", "constant", json_deep_copy(e), "type", type);
+			: json_pack("{s:o, s:s}", "constant", ast_copy(e), "type", type);
 	size_t at = 0;
 	while (at < json_array_size(l->values) &&
 	       !(json_equal(value, json_array_get(l->values, at)) &&
@@ -261,7 +262,7 @@ static void take_limit(struct sql_logical *l, json_t *modifiers)
 
 struct sql_logical sql_logical_of(const json_t *ddl, const json_t *ast)
 {
-	struct sql_logical l = { .statement = json_deep_copy(ast),
+	struct sql_logical l = { .statement = ast_copy(ast),
 		                 .values = json_array(),
 		                 .origins = json_array() };
 	json_t *node = data_get(l.statement, "statements.0.node");

@@ -1,6 +1,5 @@
 #include "engine/sql/query/pruning.h"
 
-#include <openssl/sha.h>
 #include <sys/param.h>
 
 #include "engine/catalog/state/access/policy.h"
@@ -19,6 +18,7 @@
 #include "engine/sql/result/result.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
+#include "lib/data/sha256.h"
 
 enum {
 	LOOKUP_MS = 10000,
@@ -44,9 +44,8 @@ static char *key_of(void *query, const char *sql, json_t *scans)
 			               (long long)s->table->id, (long long)s->table->version,
 			               (long long)s->table->schema,
 			               (unsigned long long)plan_table_rows_id(s->table));
-	unsigned char digest[SHA256_DIGEST_LENGTH];
-	if (!SHA256((const unsigned char *)all.p, all.len, digest))
-		return NULL;
+	unsigned char digest[DATA_SHA256_BYTES];
+	data_sha256(buf_str(&all), digest);
 	autofree char *encoded = data_base64_encode((struct str){ (char *)digest, sizeof(digest) });
 	return xasprintf("pruning %s", encoded);
 }

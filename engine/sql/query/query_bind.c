@@ -15,10 +15,12 @@ static int bind_tree(struct sql_query *q, bool normalizes)
 	sql_query_adapt_catalog(q, &catalog);
 	sql_lake_clear(q);
 	plan_query_free(TAKE_PTR(q->attempt.bound));
+	/* Most SELECTs are bound once, so parsing again for a second binding costs less than copying each tree. */
+	const bool takes_tree = q->sink && !q->ast && !q->steps[SQL_STEP_BIND] && !q->bind.has_parameters;
 	q->steps[SQL_STEP_BIND]++;
 	int rc = q->ast ? 0 : sql_query_parse(q);
 	if (rc == 0) {
-		json_t *tree = ast_copy(q->ast);
+		json_t *tree = takes_tree ? TAKE_PTR(q->ast) : ast_copy(q->ast);
 		if (q->bind.has_parameters)
 			sql_marker_init(&q->bind.marker, &q->parameters, tree);
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text), tree, &q->attempt.bound, q->err);

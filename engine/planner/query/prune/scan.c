@@ -1,6 +1,7 @@
 #include "engine/planner/query/prune/scan.h"
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/copy.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/query/rules.h"
@@ -85,7 +86,7 @@ static void add_copy(struct plan_scan *s, const json_t *e)
 	enum { COMPARED_MAX = 16 };
 	json_t *filter =
 		json_array_size(s->filters) <= COMPARED_MAX ? plan_find_equal(s->filters, e) : NULL;
-	json_array_append_new(s->conditions, filter ? json_incref(filter) : json_deep_copy(e));
+	json_array_append_new(s->conditions, filter ? json_incref(filter) : ast_copy(e));
 }
 
 static bool is_common(const json_t *alternatives, const json_t *e)
