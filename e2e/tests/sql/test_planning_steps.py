@@ -50,7 +50,7 @@ def waiting(s, sql):
     s.sql(f"CREATE RESOURCE GROUP {s.db} TO (user = 'ada', db = '{s.db}') WITH ('cpu_weight' = '1', 'mem_limit' = '10%', "
           "'concurrency_limit' = '1')")
     with ThreadPoolExecutor(2) as pool, s.engine.connect(user="ada", database=s.db) as holder:
-        pool.submit(holder.query, "SELECT sleep(600)")
+        pool.submit(holder.query, "SELECT sleep(600) FROM t WHERE k = 1")
         try:
             s.engine.wait("the group is full", lambda: "RUNNING" in states())
             future = pool.submit(profiled, s, sql, user="ada")

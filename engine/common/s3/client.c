@@ -65,7 +65,8 @@ static bool is_broken_listing(const struct s3_spec *spec, const struct http_repl
 static int status_of(const struct s3_spec *spec, const struct http_reply *reply)
 {
 	struct s3_xml_error e = { .code = "" };
-	if (may_have_failed_listing(spec, reply) || (reply->status == 200 && strcmp(spec->method, "POST") == 0))
+	if (may_have_failed_listing(spec, reply) ||
+	    (reply->status == 200 && strcmp(spec->method, "POST") == 0))
 		s3_xml_error(buf_str(&reply->body), &e);
 	return !*e.code ? reply->status : strcmp(e.code, "PreconditionFailed") == 0 ? 412 : 500;
 }

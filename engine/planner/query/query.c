@@ -137,8 +137,8 @@ struct plan_table *plan_table_outline(const struct meta_table *t)
 	struct plan_table *c = xcalloc(1, sizeof(*c));
 	*c = (struct plan_table){ .id = t->id,
 		                  .version = t->version,
-.rows = (int64_t)t->rows,
-.bytes = (int64_t)t->bytes,
+		                  .rows = (int64_t)t->rows,
+		                  .bytes = (int64_t)t->bytes,
 		                  .schema = t->schema,
 		                  .db = xstrdup(t->db),
 		                  .name = xstrdup(t->name),

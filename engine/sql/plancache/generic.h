@@ -40,8 +40,9 @@ struct sql_generic {
 		tried_aggregation; /* the planner considered the query cache; aggregation in the scan */
 	size_t nodes;              /* The number of nodes in the bound tree and in `sources`. */
 	uint64_t schemas;          /* A hash of the earlier schemas of the plan's Iceberg tables. */
-	atomic_bool outdated;      /* A run has found another schema of an external table, or a better task. */
-	uint64_t digest;           /* sql_statement_digest() */
+	atomic_bool
+		outdated; /* A run has found another schema of an external table, or a better task. */
+	uint64_t digest; /* sql_statement_digest() */
 };
 
 extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and binding */

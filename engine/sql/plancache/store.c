@@ -220,7 +220,8 @@ void sql_store_put(struct sql_store *s, const char *key, struct sql_entry *e, si
 bool sql_store_has_seen(struct sql_store *s, const char *key)
 {
 	char derived[DERIVED_KEY];
-	_cleanup_(sql_entry_dropp) struct sql_entry *e = fetch(s, derive_key('s', key, NULL, derived));
+	_cleanup_(sql_entry_dropp) struct sql_entry *e =
+		fetch(s, derive_key('s', key, NULL, derived));
 	return e != NULL;
 }
 

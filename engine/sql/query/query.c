@@ -68,7 +68,8 @@ void sql_query_free(struct sql_query *q)
 
 /* == plan ==================================================================================================== */
 /* The view's rows may match other files than those that lookups and bounds have chosen in the query's other tables. */
-static bool has_pruned_for_other_rows(const struct sql_query *q, struct sql_snapshot_options options)
+static bool has_pruned_for_other_rows(const struct sql_query *q,
+                                      struct sql_snapshot_options options)
 {
 	return !options.disabled_rules && q->attempt.views.differs && q->attempt.bound->n_scans > 1;
 }
@@ -101,7 +102,8 @@ static int bind_and_snapshot(struct sql_query *q, enum sql_step from)
 			retry.resume = SQL_STEP_SNAPSHOT;
 		} else if (!sql_retry_again(&retry, (enum rpc_cause)rc)) {
 			return err_set(q->err, SQL_ERR(1213),
-			               "Could not plan the query, because its tables were altered repeatedly; retry");
+			               "Could not plan the query, because its tables were altered "
+			               "repeatedly; retry");
 		}
 		is_retry |= rc > 0;
 	}
@@ -145,7 +147,8 @@ static int plan_and_admit(struct sql_query *q, struct str sql, bool first)
 {
 	if (q->retry.resume <= SQL_STEP_SNAPSHOT)
 		meta_reader_begin(q->cx->server->meta, &q->reader);
-	int rc = first && !q->cx->lookup_depth ? sql_query_first_plan(q) : sql_query_plan(q, q->retry.resume);
+	int rc = first && !q->cx->lookup_depth ? sql_query_first_plan(q)
+	                                       : sql_query_plan(q, q->retry.resume);
 	if (rc == 0 && q->ticket && q->attempt.dag->needs_cn) {
 		admit_leave(TAKE_PTR(q->ticket));
 		rc = sql_query_plan(q, SQL_STEP_PLACE);

@@ -372,11 +372,14 @@ static int follow_admission(struct sql_query *q, int64_t waited_ms)
 {
 	const bool had_no_cn = q->attempt.dag->needs_cn; /* Pruning could not run its lookups. */
 	follow_grant(q);
-	const bool outdated = had_no_cn || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms));
+	const bool outdated =
+		had_no_cn || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms));
 	if (!outdated && is_as_planned(q))
 		return 0;
 	sql_query_refresh_generic(q);
-	return sql_query_from_generic(q) ? 0 : sql_query_plan(q, outdated ? SQL_STEP_SNAPSHOT : SQL_STEP_PLACE);
+	return sql_query_from_generic(q)
+	               ? 0
+	               : sql_query_plan(q, outdated ? SQL_STEP_SNAPSHOT : SQL_STEP_PLACE);
 }
 
 int sql_query_admit(struct sql_query *q, struct str sql)

@@ -16,14 +16,16 @@ static int bind_tree(struct sql_query *q, bool normalizes)
 	sql_lake_clear(q);
 	plan_query_free(TAKE_PTR(q->attempt.bound));
 	/* Most SELECTs are bound once, so parsing again for a second binding costs less than copying each tree. */
-	const bool takes_tree = q->sink && !q->ast && !q->steps[SQL_STEP_BIND] && !q->bind.has_parameters;
+	const bool takes_tree =
+		q->sink && !q->ast && !q->steps[SQL_STEP_BIND] && !q->bind.has_parameters;
 	q->steps[SQL_STEP_BIND]++;
 	int rc = q->ast ? 0 : sql_query_parse(q);
 	if (rc == 0) {
 		json_t *tree = takes_tree ? TAKE_PTR(q->ast) : ast_copy(q->ast);
 		if (q->bind.has_parameters)
 			sql_marker_init(&q->bind.marker, &q->parameters, tree);
-		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text), tree, &q->attempt.bound, q->err);
+		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text), tree,
+		                &q->attempt.bound, q->err);
 	}
 	if (sql_binding_verify(cx->binding, cx->server->meta, q->err) < 0)
 		return q->err->code;
@@ -51,12 +53,14 @@ int sql_step_bind(struct sql_query *q)
 	struct sql_bind_result *b = &q->bind;
 	if (q->generic && !q->generic_is_stale) {
 		*b = (struct sql_bind_result){ .is_generic = true,
-.has_parameters = true,
+			                       .has_parameters = true,
 			                       .schemas = q->generic->generic->schemas,
 			                       .policies = q->generic->policies };
 		return 0;
 	}
-	*b = (struct sql_bind_result){ .wants_outlines = true, .has_parameters = sql_query_wants_generic(q), .ddl_index = q->attempt.ddl_index };
+	*b = (struct sql_bind_result){ .wants_outlines = true,
+		                       .has_parameters = sql_query_wants_generic(q),
+		                       .ddl_index = q->attempt.ddl_index };
 	q->retry.policies = (struct sql_policy_use){ 0 };
 	int rc = bind_tree(q, true);
 	/* A parameter can keep equal expressions from matching, as in GROUP BY. */

@@ -60,7 +60,7 @@ static int place(struct sql_query *q, size_t width)
 		return rc;
 	if (q->rows && q->attempt.dag->n_stages)
 		sql_literal_rows_attach(q->rows, sql_query_is_profiled(q), q->attempt.dag->stages);
-	q->attempt.dag->views = 
+	q->attempt.dag->views =
 		q->attempt.views.explanation ? xstrdup(q->attempt.views.explanation) : NULL;
 	for (size_t i = 0; i < q->attempt.views.versions.n; i++)
 		coord_dag_version(q->attempt.dag, q->attempt.views.versions.v[i].table,

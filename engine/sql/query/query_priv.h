@@ -29,11 +29,12 @@ enum sql_generic_state {
 
 /* The result of the bind step. Later steps only read it, and it lasts until definitions or types change. */
 struct sql_bind_result {
-	struct plan_query *query; /* Its tables are outlines. NULL if is_generic, or before binding. */
-	bool is_generic;          /* The bound query is that of the generic plan. */
-	bool wants_outlines;      /* The binder is running for this step, and gets tables without files. */
-	int64_t ddl_index;        /* The meta_ddl_index() before binding. */
-	uint64_t schemas;         /* The sql_lake_schemas() that binding saw. */
+	struct plan_query
+		*query;      /* Its tables are outlines. NULL if is_generic, or before binding. */
+	bool is_generic;     /* The bound query is that of the generic plan. */
+	bool wants_outlines; /* The binder is running for this step, and gets tables without files. */
+	int64_t ddl_index;   /* The meta_ddl_index() before binding. */
+	uint64_t schemas;    /* The sql_lake_schemas() that binding saw. */
 	/* The state of a binding that was to become a generic plan; otherwise its `parameters` is NULL. */
 	struct sql_marker marker;
 	bool has_parameters; /* That binding has succeeded. */
@@ -51,7 +52,8 @@ struct sql_optimized {
 
 struct sql_attempt {
 	/* The result of the snapshot step. */
-	struct plan_query *bound; /* The bound query with its values and its tables' pruned files. */
+	struct plan_query
+		*bound; /* The bound query with its values and its tables' pruned files. */
 	VEC(struct sql_external *) externals; /* The open tables of external catalogs. */
 	struct types_type *types;             /* The result's types (sql/result/result.h). */
 	struct {                              /* The choice of materialized views. */
@@ -120,8 +122,8 @@ struct sql_query {
 	struct sql_plan *generic; /* that serves it, or NULL */
 	int64_t generic_index;    /* The meta_ddl_index() at which `generic` was valid. */
 	bool generic_is_stale;    /* A snapshot has found that it no longer is. */
-	bool skips_lookups; /* Validating an entry must not look up entitlements. */
-	unsigned variant;   /* of its text's plans */
+	bool skips_lookups;       /* Validating an entry must not look up entitlements. */
+	unsigned variant;         /* of its text's plans */
 
 	/* The results of the planning steps. sql_query_discard() frees them. */
 	struct sql_bind_result bind;
@@ -161,7 +163,7 @@ struct sql_query {
 	struct meta_reader reader; /* keeps the files of its plan */
 
 	/* What it reports. */
-	bool streams, streamed; /* its sink takes rows while it runs; and has */
+	bool streams, streamed;    /* its sink takes rows while it runs; and has */
 	unsigned steps[SQL_STEPS]; /* The number of times that each planning step has run. */
 	struct coord_usage usage;
 	struct profile_run watch; /* what others may see of it */
@@ -218,8 +220,9 @@ int sql_query_bind(struct sql_query *q);
 int sql_query_bind_normalized(struct sql_query *q);
 
 struct sql_snapshot_options {
-	bool is_new_binding;     /* The query was bound for this snapshot. */
-	struct sql_txn *txn;     /* The read view, opened before a new binding; NULL reads the latest rows. */
+	bool is_new_binding; /* The query was bound for this snapshot. */
+	struct sql_txn
+		*txn; /* The read view, opened before a new binding; NULL reads the latest rows. */
 	unsigned disabled_rules; /* A mask of further rules that pruning does not apply. */
 };
 /* query_snapshot.c: fills the first part of q->attempt from q->bind. A positive outcome is the cause of a retry: RPC_CAUSE_SNAPSHOT if a table

@@ -227,7 +227,8 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		break;
 	case RPC_CAUSE_LAKE_STALE:
 		sql_lake_forget(q);
-		if (reads_files(q->attempt.bound)) /* The columns of FILES() come from its listing. */
+		if (reads_files(
+			    q->attempt.bound)) /* The columns of FILES() come from its listing. */
 			q->retry.resume = SQL_STEP_BIND;
 		break;
 	case RPC_CAUSE_TOO_FEW_ROWS:
@@ -236,7 +237,8 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 	default:
 		break;
 	}
-	if (q->retry.resume == SQL_STEP_BIND) { /* A generic plan has the first attempt's binding. */
+	if (q->retry.resume ==
+	    SQL_STEP_BIND) { /* A generic plan has the first attempt's binding. */
 		sql_plan_drop(TAKE_PTR(q->generic));
 		q->generic_state = SQL_GENERIC_REFUSED;
 	}

@@ -13,14 +13,17 @@
 static const struct rule {
 	enum rpc_cause cause;
 	unsigned scopes;
-	int limit;            /* of retries for this cause */
-	int pause_ms;         /* times the number of the retry */
-	unsigned overflow;    /* what the next attempt adds; the row counts only if that is new */
-	enum sql_step resume; /* The step at which a query resumes. Outer scopes start a new query. */
+	int limit;         /* of retries for this cause */
+	int pause_ms;      /* times the number of the retry */
+	unsigned overflow; /* what the next attempt adds; the row counts only if that is new */
+	enum sql_step
+		resume; /* The step at which a query resumes. Outer scopes start a new query. */
 } rules[] = {
 	/* The usual types are faster, so a statement starts with them. */
-	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_INTEGERS, FROM(BIND) },
-	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS, FROM(BIND) },
+	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_INTEGERS,
+	  FROM(BIND) },
+	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS,
+	  FROM(BIND) },
 	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED, FROM(BIND) },
 	{ RPC_CAUSE_DECIMAL_TRIAL, IN(QUERY), 64, FROM(BIND) },
 	{ RPC_CAUSE_PARTLY_WIDENED, IN(QUERY) | IN(UNLOAD), 1, FROM(BIND) },
@@ -45,7 +48,8 @@ static const struct rule {
 	{ RPC_CAUSE_LAKE_STALE, IN(LAKE_CHANGE), 2, FROM(BIND) },
 	{ RPC_CAUSE_CONFLICT, IN(ALTER), 49, FROM(BIND) },
 	{ RPC_CAUSE_CONFLICT, IN(ALTER_SCAN) | IN(COMPACT) | IN(JOB_CONTROL), 9, FROM(BIND) },
-	{ RPC_CAUSE_CONFLICT, IN(REORGANIZE), 3, 250, FROM(BIND) }, /* a compaction also counts as a change */
+	{ RPC_CAUSE_CONFLICT, IN(REORGANIZE), 3, 250,
+	  FROM(BIND) }, /* a compaction also counts as a change */
 	{ RPC_CAUSE_CONFLICT, IN(REFRESH), 19, FROM(BIND) }, /* another refresh was faster */
 	{ RPC_CAUSE_LIMIT, IN(REFRESH), 19, FROM(BIND) },    /* with half as many partitions */
 	{ RPC_CAUSE_STALE_BINDING, IN(STATEMENT), 99, FROM(BIND) },
@@ -55,7 +59,8 @@ static const struct rule {
 	{ RPC_CAUSE_UNKNOWN, IN(LOAD), 5, FROM(BIND) },
 	{ RPC_CAUSE_UNAVAILABLE, IN(TASK), 4, FROM(BIND) },
 	{ RPC_CAUSE_UNKNOWN, IN(TASK), 4, FROM(BIND) },
-	{ RPC_CAUSE_OVERFLOW, IN(TASK), 4, FROM(BIND) }, /* assumed for any error of an older worker */
+	{ RPC_CAUSE_OVERFLOW, IN(TASK), 4,
+	  FROM(BIND) }, /* assumed for any error of an older worker */
 	{ RPC_CAUSE_LIMIT, IN(TASK), 4, FROM(BIND) },
 	{ RPC_CAUSE_DENIED, IN(TASK), 4, FROM(BIND) },
 	{ RPC_CAUSE_LAKE, IN(TASK), 4, FROM(BIND) },

@@ -54,7 +54,7 @@ struct sql_retry {
 	unsigned overflow;                 /* BIND_WRAPS and the like, for the next attempt */
 	bool barriers;                     /* of struct bind_catalog, likewise */
 	struct sql_policy_use policies;    /* of the last attempt of a query */
-	enum sql_step resume;              /* The step at which the next attempt of a query begins. */
+	enum sql_step resume; /* The step at which the next attempt of a query begins. */
 	uint8_t spent[RPC_CAUSES];
 	int64_t outage_ms; /* when the first outage began, on the monotonic clock */
 };

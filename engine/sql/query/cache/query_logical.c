@@ -88,7 +88,8 @@ int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t *
 	const int rc = optimize(q, ddl, ast, &l, ret_plan, err);
 	if (rc < 0)
 		return rc;
-	vec_push(&q->optimized, ((struct sql_optimized){ ast_copy(ddl), l, json_incref(*ret_plan) }));
+	vec_push(&q->optimized,
+	         ((struct sql_optimized){ ast_copy(ddl), l, json_incref(*ret_plan) }));
 	l = (struct sql_logical){ 0 };
 	return 0;
 }
