@@ -15,8 +15,9 @@
 static void copy_binding(struct sql_query *q)
 {
 	struct sql_attempt *a = &q->attempt;
-	/* A write has chosen files of its target while it was bound, so each of its snapshots needs a new binding. */
-	if (q->output || q->shape || q->step || q->subset || q->sources) {
+	/* Some bindings have files: those of a write's target, and those that a policy reads in a transaction. They serve one snapshot. */
+	const bool writes = q->output || q->shape || q->step || q->subset || q->sources;
+	if (writes || (q->cx->txn && q->bind.reads_entitlements)) {
 		a->bound = TAKE_PTR(q->bind.query);
 		return;
 	}

@@ -83,7 +83,7 @@ int sql_policy_resolve(struct sql_query *q, json_t *policy)
 	autofree char *attachment = data_json_text(policy);
 	const int rc = resolve_and_record(q, attachment, policy);
 	/* A policy that is the same for everybody is no question of its own, and its constants stay. */
-	if (rc == 0 && q->bind.has_parameters &&
+	if (rc == 0 && q->bind.wants_outlines && q->bind.has_parameters &&
 	    sql_dependencies_find(q->cx->dependencies,
 	                          &(struct sql_dependency){ SQL_ON_POLICY, .text = attachment }))
 		sql_marker_add_policy(&q->bind.marker, attachment, policy);
@@ -384,13 +384,23 @@ static int protect(void *query, struct plan_table *t, struct err *err)
 }
 
 /* The tables as they are committed now, whatever the transaction's snapshot. */
-static void for_policy(struct bind_catalog *catalog)
+static int committed_table(void *query, const char *db, const char *name, struct plan_table **ret,
+                           struct err *err)
 {
-	const struct sql_query *q = catalog->view_arg;
+	const struct sql_query *q = query;
 	const struct sql_query_context cx = { .server = q->cx->server };
 	const struct bind_catalog committed = sql_query_catalog(&(struct sql_query){ .cx = &cx });
-	catalog->table = committed.table;
-	catalog->arg = committed.arg;
+	const int rc = committed.table(committed.arg, db, name, ret, err);
+	/* The snapshot adds the files, unless it is a transaction's and so may be older. */
+	if (rc == 0 && q->bind.wants_outlines && !q->cx->txn)
+		plan_table_drop_files(*ret);
+	return rc;
+}
+
+static void for_policy(struct bind_catalog *catalog)
+{
+	catalog->table = committed_table;
+	catalog->arg = catalog->view_arg;
 	catalog->view = sql_body_view;
 }
 
