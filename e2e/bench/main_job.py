@@ -100,13 +100,14 @@ class Kube:
 
 
 class Session:
-    """One MySQL connection; statements go in, rows come out."""
+    """One MySQL connection; statements go in, rows come out. The result cache is off, because the job repeats its queries."""
 
     def __init__(self, fe, database=None):
         import pymysql
 
         self.con = pymysql.connect(host=fe.sql[0], port=fe.sql[1], user="root", password=fe.password, database=database,
-                                   connect_timeout=10, read_timeout=STEP_SECONDS, autocommit=True)
+                                   connect_timeout=10, read_timeout=STEP_SECONDS, autocommit=True,
+                                   init_command="SET roost_enable_result_cache = false")
 
     def rows(self, sql):
         with self.con.cursor() as cur:
@@ -351,7 +352,7 @@ def run(args):
     say("the cluster runs: " + ", ".join(f"{p['metadata']['name']}" for c in ("fe", "be", "cn") for p in kube.pods(c)))
     say("loading the Star Schema Benchmark: dimensions to the BE, the fact table to the bucket")
     load(fe, kube, session, args.data)
-    say("the benchmark's 13 queries, each answer compared with DuckDB's")
+    say("the benchmark's 13 queries, each answer compared with DuckDB's; the result cache is off in all steps")
     check_queries(session, args.data)
     say("a fact table with daily partitions, on the BE")
     check_scan(session, args.data)

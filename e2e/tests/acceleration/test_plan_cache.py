@@ -83,7 +83,7 @@ def test_a_result_is_kept_until_its_tables_change(engine):
             who.execute(sql)
             return who.fetchall()
 
-        ask("SET enable_query_cache = true")
+        ask("SET roost_enable_result_cache = true")
         want = ask(who=plain)
         assert [ask() for _ in range(4)] == [want] * 4 and hits(engine) == before + 3
         assert ask(who=plain) == want and hits(engine) == before + 3

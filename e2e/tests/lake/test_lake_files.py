@@ -310,7 +310,7 @@ def test_a_folder_of_parquet_files_joined_with_a_local_table(lake):
 def test_metadata_is_kept_until_it_is_refreshed_or_found_wrong(lake):
     table = hive(lake, "parquet", "id:int", {"0": parquet({"id": [1]})})
     query, folder = f"SELECT sum(id) FROM {table}", table.split(".")[-1]
-    cached = {"init_command": "SET enable_query_cache = true, roost_query_cache_rows = 1"}
+    cached = {"init_command": "SET enable_query_cache = true, roost_enable_result_cache = true, roost_query_cache_rows = 1"}
     lake.catalog("fresh", lake.glue_keys | {"enable_metastore_cache": "false"})
     lake.sql("ALTER CATALOG glue SET ('metastore_cache_refresh_interval_sec' = '3600')")
     assert " s old" in lake.explain(query)

@@ -266,4 +266,5 @@ def test_a_recreated_table_shares_no_cache_with_its_predecessor(lake):
         t.put("metadata/v1.metadata.json", json.dumps(metadata | {"table-uuid": f"uuid-{amount}"}).encode())
         lake.sql(f"REFRESH EXTERNAL TABLE {t.name}")
         for _ in range(3):
-            assert lake.scalar(f"SELECT /*+ SET_VAR(enable_query_cache = true) */ sum(k) FROM {t.name}") == 400 + amount
+            assert lake.scalar(f"SELECT /*+ SET_VAR(enable_query_cache = true, roost_enable_result_cache = true) */ sum(k) "
+                               f"FROM {t.name}") == 400 + amount

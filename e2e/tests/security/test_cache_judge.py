@@ -15,7 +15,7 @@ from lake_fixture import Lake
 
 HISTORIES = int(os.environ.get("ROOST_CACHE_HISTORIES", "60" if os.environ.get("ROOST_SOAK") else "2"))
 UNCACHED = "roost_plan_seed = 1, enable_query_cache = false"
-PLANS, RESULTS = (f"roost_plan_seed = 0, enable_query_cache = true, roost_enable_result_cache = {on}" for on in ("false", "true"))
+PLANS, RESULTS = (f"roost_plan_seed = 0, enable_query_cache = DEFAULT, roost_enable_result_cache = {on}" for on in ("false", "DEFAULT"))
 
 
 class SimulatedLake(Simulated, Lake):

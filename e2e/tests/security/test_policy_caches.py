@@ -47,7 +47,7 @@ class Books(Store):
         """The last row, and the hits of the result cache."""
         before = self.counter("roost_fe_result_cache_hits_total")
         with self.engine.connect(user=user, database=self.db, autocommit=True) as link, link.cursor() as cursor:
-            cursor.execute(f"SET enable_query_cache = true{settings}")
+            cursor.execute(f"SET enable_query_cache = auto{settings}")
             cursor.execute(query)
             row = cursor.fetchall()[-1]
             link.ping()  # a result is stored after it is sent

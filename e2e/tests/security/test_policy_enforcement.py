@@ -70,7 +70,7 @@ def test_a_view_of_entitlements_prunes(engine):
 
 
 def test_equal_rights_share_the_query_cache(engine):
-    s, cached = books(engine), "SET enable_query_cache = true, roost_query_cache_rows = 1"
+    s, cached = books(engine), "SET enable_query_cache = true, roost_enable_result_cache = true, roost_query_cache_rows = 1"
     query = "SELECT id, sum(amount) FROM t GROUP BY id"
     cold = s.sql(f"EXPLAIN {query}", user="bob", init_command=cached)
     s.sql(query, user="ada", init_command=cached)

@@ -46,7 +46,7 @@ CASES = [
      ["CREATE MATERIALIZED VIEW ON DATABASE d", "SELECT ON TABLE d.t"], "DROP MATERIALIZED VIEW IF EXISTS d.fresh"),
     ("SET @n = (SELECT max(n) FROM d.t)", ["SELECT ON TABLE d.t"], ""),
     ("EXPLAIN ANALYZE SELECT * FROM d.v", ["SELECT ON VIEW d.v"], ""),
-    ("SELECT /*+ SET_VAR(enable_query_cache = true) */ sum(n) FROM d.t", ["SELECT ON TABLE d.t"], ""),
+    ("SELECT /*+ SET_VAR(roost_enable_result_cache = true) */ sum(n) FROM d.t", ["SELECT ON TABLE d.t"], ""),
     ("ALTER RESOURCE GROUP g WITH ('cpu_weight' = '2')", ["ALTER ON RESOURCE GROUP g"], ""),
     ("DROP RESOURCE GROUP g", ["DROP ON RESOURCE GROUP g"], GROUP),
     ("SET GLOBAL query_timeout = 301", ["OPERATE ON SYSTEM"], ""),

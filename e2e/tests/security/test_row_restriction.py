@@ -12,7 +12,7 @@ def test_the_recipe():
     with Faulty(be=1, s3=False) as e:
         def total(user):
             return e.scalar("SELECT sum(amount) FROM accounting.my_ledger", user=user, password="plum 7",
-                            init_command="SET enable_query_cache = true")
+                            init_command="SET enable_query_cache = true, roost_enable_result_cache = true")
 
         for statement in recipe.split(";\n"):
             e.sql(statement)

@@ -317,7 +317,7 @@ def test_definitions_keep_their_meaning():
         assert len(default("SHOW PARTITIONS FROM stddev")) == 2
         assert standard("SELECT digits FROM stddev WHERE left(s, -1) = 'b'") == (("3",),)
         assert default("SELECT digits, cut(s) FROM stddev WHERE left(s, -1) = '' ORDER BY s") == (("12", "a1"), ("3", "b"))
-        default("SET GLOBAL enable_query_cache = TRUE")
+        default("SET GLOBAL enable_query_cache = TRUE, GLOBAL roost_enable_result_cache = true")
         default("REFRESH MATERIALIZED VIEW newer WITH SYNC MODE")
         assert default(report) == ((1, 1),)
         assert standard(report) == default("SELECT * FROM v") == default("SELECT * FROM newer") == ((1, 2),)

@@ -320,7 +320,7 @@ def test_cached_plans_read_each_literal(standard, default):
 def test_warnings(standard, default, form, spelling):
     query = query_of(form)
     for cache in ("false", "true"):
-        standard(f"SET enable_query_cache = {cache}")
+        standard(f"SET enable_query_cache = {cache}, roost_enable_result_cache = true")
         for _ in range(4):
             rows = standard(query)
             assert [row[2][-len(spelling or ""):] for row in standard("SHOW WARNINGS")] == ([spelling] if spelling else [])

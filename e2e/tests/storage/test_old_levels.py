@@ -150,7 +150,7 @@ def test_groups_that_a_password_left_at_level_16_give_no_rights(_, sql):
 @on_sample(18)
 def test_a_standard_sql_view_of_level_17_keeps_its_meaning(_, sql):
     sql("INSERT INTO variance (g, n) VALUES (1, 1), (1, 3)")
-    sql("SET GLOBAL enable_query_cache = TRUE")
+    sql("SET GLOBAL enable_query_cache = TRUE, GLOBAL roost_enable_result_cache = true")
     sql("REFRESH MATERIALIZED VIEW older WITH SYNC MODE", sql_mode="STANDARD_SQL")
     assert sql("SELECT * FROM older") == sql(samples.VARIANCE) == ((1, 1),)
     assert sql(samples.VARIANCE, sql_mode="STANDARD_SQL") == ((1, 2),)

@@ -46,6 +46,14 @@ def default_parent() -> str | None:
     return memory(8 << 30) if os.environ.get("ROOST_TEST_TMPFS") == "1" and not needs_disk else None
 
 
+def keeps_result_cache() -> bool:
+    """Most tests and all benchmarks repeat a query to see how it runs, so only those that judge results as a user does keep the default."""
+    keep = (r"clients/(?!test_(queries_page|cluster_page|streamed_results))", r"security/test_(cache_judge|policy_(judge|histories|caches|nests))",
+            r"tables/test_(histories|schema_histories|snapshots|transactions)", r"lake/test_iceberg_histories", r"install/test_manual",
+            r"acceleration/test_result_cache", r"sql/test_variables")
+    return bool(re.search(f"tests/({'|'.join(keep)})", os.environ.get("PYTEST_CURRENT_TEST", "")))
+
+
 def rejected_statements(lines: list[str]) -> list[str]:
     """The log lines of stages that failed although the query then succeeded on one node, or with its views unmerged.
 
@@ -129,6 +137,8 @@ class Engine:
     def __enter__(self):
         try:
             self.start_fe()
+            if not keeps_result_cache() and self.sql("SHOW VARIABLES LIKE 'roost_enable_result_cache'"):  # Early releases have none.
+                self.sql("SET GLOBAL roost_enable_result_cache = false")
             for role, n in self.want.items():
                 for i in range(n):
                     self.start_worker(role, f"{role}{i}")

@@ -84,6 +84,8 @@ class Quick:
         self.password = wait_until("root's password", lambda: self.secret("root-password", "password"), 60)
         wait_until("the FE answers", lambda: self.try_sql("SELECT 1"), timeout)
         wait_until("a backend is alive", lambda: any(n["Alive"] == "true" for n in self.nodes("BACKENDS")), timeout)
+        # The clients repeat their queries, which must reach the workers.
+        wait_until("the result cache is off", lambda: self.try_sql("SET GLOBAL roost_enable_result_cache = false") is not None, timeout)
 
     def secret(self, name, key):
         return base64.b64decode(self.cluster.get(*self.of, "secret", f"{NAME}-{name}")["data"][key]).decode()

@@ -54,6 +54,7 @@ void profile_record_add(struct profile_record *sum, const struct profile_record 
 	sum->retries = MAX(sum->retries, r->retries); /* a statement's queries share their count */
 	sum->cost += r->cost;
 	sum->cache = r->cache; /* the main query ends last */
+	sum->miss = r->miss;
 	sum->digest = r->digest;
 	profile_record_tables(sum, r->tables);
 }
@@ -62,6 +63,20 @@ const char *profile_cache_name(enum profile_cache cache)
 {
 	static const char *const names[] = { "", "plan", "query", "result" };
 	return names[cache];
+}
+
+void profile_record_miss(struct profile_record *r, enum profile_miss why)
+{
+	if (r->miss != PROFILE_MISS_NONE && why > r->miss)
+		r->miss = why;
+}
+
+const char *profile_miss_name(enum profile_miss miss)
+{
+#define X(NAME, text) text,
+	static const char *const names[] = { PROFILE_MISSES(X) };
+#undef X
+	return names[miss];
 }
 
 void profile_record_describe(const struct profile_record *r, json_t *profile)

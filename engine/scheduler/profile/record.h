@@ -18,6 +18,30 @@ enum profile_cache {
 	PROFILE_RESULT_CACHE
 };
 
+/* Why the result cache did not answer a query. A later reason replaces an earlier one. */
+#define PROFILE_MISSES(X)                    \
+	X(NONE, "")                          \
+	X(ABSENT, "not stored")              \
+	X(VARIANT, "other date or rights")   \
+	X(DATA, "data changed")              \
+	X(DEFINITION, "definition changed")  \
+	X(LOOKUP, "point lookup")            \
+	X(SIZE, "too large")                 \
+	X(WARNING, "warning")                \
+	X(VOLATILE, "non-deterministic")     \
+	X(SESSION, "time or session value")  \
+	X(FUNCTION, "user-defined function") \
+	X(STALE_VIEW, "stale view")          \
+	X(SOURCE, "unversioned source")      \
+	X(PROFILE, "profile")                \
+	X(TRANSACTION, "transaction")        \
+	X(DISABLED, "disabled")
+enum profile_miss {
+#define X(NAME, text) PROFILE_MISS_##NAME,
+	PROFILE_MISSES(X)
+#undef X
+};
+
 struct profile_record {
 	char group[64]; /* "": it never reached the queue */
 	int64_t wait_us, longest_wait_us;
@@ -27,6 +51,7 @@ struct profile_record {
 	int64_t cpu_cost, mem_cost; /* the planner's estimates */
 	int64_t retries;
 	enum profile_cache cache;
+	enum profile_miss miss;
 	double cost;
 	uint64_t digest;                   /* of its text without literals */
 	char tables[PROFILE_TABLES_BYTES]; /* "db.a,db.b"; ends in "..." if some do not fit */
@@ -37,5 +62,8 @@ void profile_record_wait(struct profile_record *r, enum admit_wait why, int64_t 
 void profile_record_tables(struct profile_record *r, const char *tables);
 void profile_record_add(struct profile_record *sum, const struct profile_record *r);
 const char *profile_cache_name(enum profile_cache cache);
+/* Replaces a weaker reason. It does nothing for a query that has not asked the result cache. */
+void profile_record_miss(struct profile_record *r, enum profile_miss why);
+const char *profile_miss_name(enum profile_miss miss);
 /* Sets wait_reason, cpu_ms, mem_bytes, spill_bytes, scan_bytes, remote_bytes, cache and tables. */
 void profile_record_describe(const struct profile_record *r, json_t *profile);

@@ -100,7 +100,7 @@ static int to_utf8(struct wire_conn *c, struct str *sql, struct buf *scratch, st
 		wire_statement_from_latin1(*sql, scratch);
 		*sql = buf_str(scratch);
 	} else if (!wire_reads_as_utf8(*sql, wire_charset_of(c->collation)) &&
-	           !sql_session_is_set(c->session, "character_set_client")) {
+	           !sql_session_has_declared_charset(c->session)) {
 		return err_set(err, SQL_ERR(1300),
 		               "Cannot read the statement in the client's character set; connect "
 		               "with utf8mb4, or run SET NAMES latin1");

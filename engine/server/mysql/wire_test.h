@@ -235,9 +235,9 @@ bool sql_session_uses_latin1(struct sql_session *s, const char *variable)
 	return false;
 }
 
-bool sql_session_is_set(struct sql_session *s, const char *variable)
+bool sql_session_has_declared_charset(struct sql_session *s)
 {
-	(void)s, (void)variable;
+	(void)s;
 	return false;
 }
 

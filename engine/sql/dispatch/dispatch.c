@@ -23,6 +23,7 @@
 #include "engine/sql/write/protected.h"
 #include "engine/sql/query/diagnose.h"
 #include "engine/parser/dialect/error_position.h"
+#include "engine/sql/session/vars.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -112,8 +113,7 @@ static int try_cached_plan(struct sql_session *s, struct str sql, struct sql_sin
                            struct err *err)
 {
 	struct sql_known known;
-	if (map_get(s->variables, "sql_select_limit") || s->txn.open || s->next_access ||
-	    s->runs_stored)
+	if (sql_session_limits_rows(s) || s->txn.open || s->next_access || s->runs_stored)
 		return SQL_NOT_MINE;
 	struct sql_query_context cx = sql_session_settings(s);
 	cx.rewrites = sql_session_rewrites(s);

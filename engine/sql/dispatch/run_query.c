@@ -2,6 +2,7 @@
 #include "engine/sql/dml/change.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/vars.h"
 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                   struct err *err)
@@ -11,7 +12,7 @@ int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct 
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
 	cx.rewrites = sql_session_rewrites(s);
-	cx.limited = map_get(s->variables, "sql_select_limit") != NULL;
+	cx.limited = sql_session_limits_rows(s);
 	return sql_query_run(&cx, st->query, SQL_QUERY_SELECT, sink, err);
 }
 

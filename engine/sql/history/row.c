@@ -55,6 +55,10 @@ static void add_usage(struct buf *out, const struct profile_record *r)
 	add_number(out, r->scan_bytes);
 	add_number(out, r->remote_bytes);
 	add_text(out, str_of(profile_cache_name(r->cache)));
+	if (r->miss != PROFILE_MISS_NONE) {
+		(void)buf_adds(out, SQL_HISTORY_MISS_MARK);
+		(void)buf_adds(out, profile_miss_name(r->miss));
+	}
 	add_number(out, r->retries + 1);
 	if (r->cost > 0)
 		(void)buf_addf(out, SQL_HISTORY_FIELD_END "%.6g", MIN(r->cost, 1e15));

@@ -14,6 +14,8 @@
 	"SPILL_BYTES:l,SCAN_BYTES:l,REMOTE_BYTES:l,CACHE_HIT,ATTEMPTS:l,COST:d,DIGEST,TABLES_"    \
 	"READ,"                                                                                   \
 	"STMT_COMMENT,STMT"
+/* The stored CACHE_HIT also holds the view's column CACHE_MISS, after this separator. */
+#define SQL_HISTORY_MISS_MARK "/"
 /* PART is the day since 1970 times SQL_HISTORY_CLASSES, plus the class. */
 #define SQL_HISTORY_STORED "BATCH,PART:l,ACCOUNT_ID:l," SQL_HISTORY_COLUMNS
 enum {

@@ -2,6 +2,7 @@
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/sql/session/vars.h"
 #include "lib/data/json.h"
 
 static json_t *saved(const struct map *variables)
@@ -24,11 +25,8 @@ static void restore(json_t *from, struct map *to)
 
 json_t *sql_owner_of(const struct sql_session *s)
 {
-	static const char *const dialects[] = { [SQL_DIALECT_STARROCKS] = "StarRocks",
-		                                [SQL_DIALECT_TRINO] = "trino",
-		                                [SQL_DIALECT_ATHENA] = "athena" };
 	json_t *variables = saved(s->variables);
-	json_object_set_new(variables, "sql_dialect", json_string(dialects[s->dialect]));
+	json_object_set_new(variables, "sql_dialect", json_string(sql_var_dialect(s)));
 	return json_pack("{s:s, s:I, s:o*, s:s, s:o, s:o, s:o*}", "user", s->user, "made",
 	                 (json_int_t)s->made, "roles", sql_stored_roles(s), "db", s->db,
 	                 "variables", variables, "user_variables", saved(s->user_variables),

@@ -11,7 +11,8 @@ static void clear(struct sql_entry *e)
 		free(r->names[i]);
 	free(r->names);
 	free(r->types);
-	free(r->tables);
+	free(r->cost.tables);
+	json_decref(r->cost.dbs);
 	json_decref(r->advice);
 	free(r->rows);
 }

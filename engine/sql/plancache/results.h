@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "engine/scheduler/coord/dag.h"
 #include "engine/sql/plancache/store.h"
 
 enum { SQL_RESULT_BYTES = 1024 * 1024, SQL_RESULTS_BYTES = 64 * 1024 * 1024 };
@@ -18,8 +19,8 @@ struct sql_result {
 	char **names;
 	struct types_type *types; /* by column: see result.h */
 	size_t n_names;
-	json_t *advice; /* as in struct sql_plan */
-	char *tables;   /* as in struct coord_cost */
+	json_t *advice;         /* as in struct sql_plan */
+	struct coord_cost cost; /* A hit gets the resource group and the tables of a run. */
 };
 extern const struct sql_entry_type sql_result_entry;
 void sql_result_drop(struct sql_result *r); /* NULL is fine */

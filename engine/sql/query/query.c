@@ -280,16 +280,17 @@ static int send_rows(struct sql_query *q, struct xchg_reader *rows)
 {
 	const struct sql_attempt *a = &q->attempt;
 	const struct sql_plan *p = a->planned;
-	if (q->streamed)
+	if (q->streamed) {
+		profile_record_miss(&q->watch.record, PROFILE_MISS_SIZE);
 		return q->sink->done(q->sink, q->err);
+	}
 	if (q->batch.partial && (int64_t)xchg_reader_rows(rows) < q->batch.rows)
 		return err_cause(q->err, RPC_CAUSE_TOO_FEW_ROWS,
 		                 err_set(q->err, SQL_ERR(1105), "Could not fill the LIMIT"));
 	const int rc = sql_result_send(rows, (const char *const *)(p ? p->names : a->bound->names),
 	                               p ? p->types : a->types, p ? p->n_names : a->bound->n_names,
 	                               q->sink, q->err);
-	/* A lookup is as cheap as its cached result, and would displace others. */
-	if (rc == 0 && !(p && p->generic && p->generic->lookup))
+	if (rc == 0)
 		sql_query_keep_result(q, rows);
 	return rc;
 }

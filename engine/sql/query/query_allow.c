@@ -29,7 +29,7 @@ static void record(struct sql_query *q, const struct sql_allow_context *allow)
 	if (reads & SQL_READS_USER)
 		sql_depend(q->cx, (struct sql_dependency){ .kind = SQL_ON_USER });
 	if (reads & SQL_READS_OTHER)
-		sql_depend_on_unknown(q);
+		sql_depend_on_unknown(q, PROFILE_MISS_SESSION);
 }
 
 int sql_query_allow(struct sql_query *q, const char *db, json_t *node)

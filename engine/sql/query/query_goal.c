@@ -157,7 +157,7 @@ static size_t scan_width(const struct sql_query *q)
 static size_t useful_width(const struct sql_query *q)
 {
 	struct admit_cost known = { 0 };
-	if (!q->scan_width || !q->cx->session || sql_session_is_set(q->cx->session, "query_goal"))
+	if (!q->scan_width || !q->cx->session || !sql_session_is_auto(q->cx->session, "query_goal"))
 		return 0;
 	(void)admit_history_get(q->cx->server->history, q->statement, &known);
 	return MAX(q->scan_width, (size_t)(known.work_ms / NODE_MS));
@@ -168,7 +168,7 @@ static bool may_use_one_cn(const struct sql_query *q)
 {
 	if (!q->output)
 		return useful_width(q);
-	return q->cx->session && !sql_session_is_set(q->cx->session, "query_goal") &&
+	return q->cx->session && sql_session_is_auto(q->cx->session, "query_goal") &&
 	       !q->attempt.bound->target && scan_width(q) == 1;
 }
 
@@ -264,7 +264,8 @@ void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w)
 	const char *why = settings->medium == COORD_AUTO ? " through object storage (spot machines)"
 	                                                 : " through object storage";
 	(void)snprintf(d->choice, sizeof(d->choice),
-	               "goal %.20s%s: %zu task%s per stage%s, about %.2f s for $%.7f", goal,
+	               "goal %.20s%s: %zu task%s per stage%s, about %.2f s for $%.7f",
+	               settings->goal == COORD_FAST ? "fast" : goal,
 	               w->missed ? " is out of reach" : "", w->tasks, w->tasks == 1 ? "" : "s",
 	               stored ? why : "", w->seconds, w->money);
 }

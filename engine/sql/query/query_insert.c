@@ -376,7 +376,7 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 	q->single_node = in->single_node;
 	q->auto_increment = in->auto_increment && !in->partial;
 	if (in->sources)
-		sql_depend_on_unknown(q);
+		sql_depend_on_unknown(q, PROFILE_MISS_NONE);
 	q->cancelled = in->cancelled;
 	q->cancelled_arg = in->cancelled_arg;
 	q->rows = in->rows;

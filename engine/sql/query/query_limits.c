@@ -15,10 +15,9 @@
 #include "lib/data/json.h"
 
 /* A name that is no group's says nothing, as in StarRocks. */
-static void choose_group(struct sql_query *q)
+static void choose_group(struct sql_query *q, const struct coord_cost *cost)
 {
 	const struct sql_query_context *cx = q->cx;
-	const struct coord_cost *cost = &q->attempt.dag->cost;
 	struct meta *m = cx->server->meta;
 	meta_rdlock(m);
 	if (q->step) {
@@ -103,13 +102,10 @@ static void add_pause(struct sql_session *s, struct admit_limits *limits)
 	s->cn_ended_ms = 0;
 }
 
-int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
+int sql_query_classify(struct sql_query *q, const struct coord_cost *cost)
 {
-	const struct coord_cost *cost = &q->attempt.dag->cost;
 	const struct meta_group *g = &q->group;
-	struct sql_session *s = q->cx->session;
-	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
-	choose_group(q);
+	choose_group(q, cost);
 	if (g->big_query_scan_rows_limit && cost->scan_rows > g->big_query_scan_rows_limit)
 		return err_cause(
 			q->err, RPC_CAUSE_LIMIT,
@@ -118,6 +114,17 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		                "%lld (big_query_scan_rows_limit of resource group %s)",
 		                (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
 		                g->name));
+	return 0;
+}
+
+int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
+{
+	const struct coord_cost *cost = &q->attempt.dag->cost;
+	const struct meta_group *g = &q->group;
+	struct sql_session *s = q->cx->session;
+	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
+	if (sql_query_classify(q, cost) < 0)
+		return q->err->code;
 	if (!q->attempt.dag->cached.hits)
 		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
 	int64_t limit = memory_limit(q);

@@ -35,7 +35,7 @@ static int variable(void *arg, const struct sql_token *name, char **ret, struct 
 		*ret = buf_take(&literal);
 		return 0;
 	}
-	sql_depend_on_unknown(q);
+	sql_depend_on_unknown(q, PROFILE_MISS_SESSION);
 	return sql_variable_literal(q->cx->session, name, ret, err);
 }
 
@@ -50,7 +50,7 @@ static int allow_tree(struct sql_query *q, const char *db, bool metadata, json_t
 	const struct sql_query_context *cx = q->cx;
 	int rc = sql_query_allow(q, db, node);
 	if (metadata)
-		sql_depend_on_unknown(q);
+		sql_depend_on_unknown(q, PROFILE_MISS_SOURCE);
 	if (rc == 0 && metadata && cx->session->system_tables)
 		rc = cx->session->system_tables(cx->session, db, node, q->err);
 	return rc;
@@ -85,7 +85,7 @@ int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree)
 	q->source = sql;
 	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX + 1);
 	q->ast = json_deep_copy(tree);
-	sql_depend_on_unknown(q);
+	sql_depend_on_unknown(q, PROFILE_MISS_NONE);
 	(void)buf_add(&q->text, sql.p, sql.len);
 	(void)json_object_del(q->ast, BIND_TARGETS);
 	const int rc = allow_tree(q, db, reads_metadata(q, db, sql), q->ast);

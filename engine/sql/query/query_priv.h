@@ -251,7 +251,9 @@ int sql_mv_check_running(const struct sql_query *q);
 int sql_mv_step_plan(struct sql_query *q);
 int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 
-/* query_limits.c. Of a planned query: chooses its group, and refuses it when that does. */
+/* query_limits.c. Chooses the resource group of a query with this cost, and fails if the group refuses it. */
+int sql_query_classify(struct sql_query *q, const struct coord_cost *cost);
+/* Classifies a planned query, and returns its limits. */
 int sql_query_limits(struct sql_query *q, struct admit_limits *ret);
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */

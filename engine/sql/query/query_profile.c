@@ -1,4 +1,5 @@
 /* What others see of a query on its way, and which profiles are kept. */
+#include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/scheduler/profile/private.h"
 #include "engine/sql/query/query_priv.h"
@@ -47,6 +48,9 @@ static void complete_record(struct sql_query *q)
 	memcpy(r->group, q->group.name, sizeof(r->group));
 	r->remote_bytes = q->usage.of[S3_BYTES_READ];
 	r->cost = cost_of(q);
+	/* An FE of the previous release would show the reason as a part of CACHE_HIT. */
+	if (!meta_level_reached(q->cx->server->meta, META_LEVEL_21))
+		r->miss = PROFILE_MISS_NONE;
 	r->digest = !q->sink       ? 0 /* it is only a part of its statement */
 	            : q->generic   ? q->generic->generic->digest
 	            : q->statement ? q->statement

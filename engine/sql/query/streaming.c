@@ -27,7 +27,7 @@ static void name_timeout(struct sql_query *q)
 	struct sql_session *s = q->cx->session;
 	int64_t seconds = q->cx->query_timeout_ms / 1000;
 	bool reads = seconds == sql_session_int(s, "query_timeout", 300),
-	     writes = seconds == sql_session_int(s, "insert_timeout", 14400);
+	     writes = seconds == sql_session_int(s, "insert_timeout", 14400) && !(reads && q->sink);
 	if (writes || !reads)
 		(void)err_set(q->err, SQL_ERR(3024), "Query exceeded its time limit of %lld s%s",
 		              (long long)seconds,

@@ -266,7 +266,7 @@ static int expand(void *arg, json_t *node, struct err *err)
 		return err->code;
 	x->q->inlined += str_hash(str_of(definition), 0);
 	/* A cached or stored result would outlive the definition and the privilege. */
-	sql_depend_on_unknown(x->q);
+	sql_depend_on_unknown(x->q, PROFILE_MISS_FUNCTION);
 	return may_call(x, db, err) < 0
 	               ? err->code
 	               : inline_call(x, json_object_get(found, "is"), db, node, err);

@@ -74,8 +74,7 @@ void sql_variables_limit(struct sql_session *s, json_t *query)
 	const int64_t rows = sql_session_int(s, "sql_select_limit", INT64_MAX);
 	json_t *modifiers = json_object_get(query, "modifiers");
 	json_t *last = json_array_get(modifiers, json_array_size(modifiers) - 1);
-	if (!map_get(s->variables, "sql_select_limit") ||
-	    json_is_object(json_object_get(last, "limit")))
+	if (rows == INT64_MAX || json_is_object(json_object_get(last, "limit")))
 		return;
 	if (json_object_get(last, "offset"))
 		json_object_set_new(last, "limit", ast_new_int(rows));

@@ -249,20 +249,22 @@ enum { CACHE_SCAN_ROWS = 20000000 };
 
 static void use_caches(struct sql_session *s, struct sql_query_context *cx)
 {
-	bool asked = sql_session_is_set(s, "enable_query_cache"),
-	     sized = sql_session_is_set(s, "roost_query_cache_rows");
+	autofree char *mode = sql_session_text(s, "enable_query_cache");
+	if (strcmp(mode, "false") == 0)
+		return;
+	const int64_t rows = sql_session_int(s, "roost_query_cache_rows", -1); /* -1 is auto. */
+	const bool asked = strcmp(mode, "true") == 0, sized = rows >= 0;
 	cx->cached = true;
 	cx->cache = (struct coord_cache){
 		.store = s->server->cache,
-		.least_rows = sql_session_int(s, "roost_query_cache_rows", 0),
+		.least_rows = sized ? rows : SQL_CACHE_LEAST_ROWS,
 		.entry_rows = sql_session_int(s, "query_cache_entry_max_rows", 0),
 		.entry_bytes = sql_session_int(s, "query_cache_entry_max_bytes", 0),
 		.scan_rows = asked || sized ? 0 : CACHE_SCAN_ROWS,
 		.adaptive = !sized,
 	};
 	cx->cache.defers = !sized && s->server->refiner && !*s->temporary;
-	cx->keep_results = (asked || sql_session_is_set(s, "roost_enable_result_cache")) &&
-	                   sql_session_bool(s, "roost_enable_result_cache");
+	cx->keep_results = sql_session_bool(s, "roost_enable_result_cache");
 }
 
 static void copy_variable(struct sql_session *s, const char *name, char *to, size_t size)
@@ -300,8 +302,7 @@ struct sql_query_context sql_session_settings(struct sql_session *s)
 	copy_variable(s, "time_zone", cx.zone, sizeof(cx.zone));
 	copy_variable(s, "resource_group", cx.group, sizeof(cx.group));
 	copy_variable(s, "warehouse", cx.warehouse, sizeof(cx.warehouse));
-	if (sql_session_bool(s, "enable_query_cache"))
-		use_caches(s, &cx);
+	use_caches(s, &cx);
 	return cx;
 }
 
@@ -327,9 +328,7 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 struct sql_query_context sql_session_write_context(struct sql_session *s)
 {
 	struct sql_query_context cx = sql_session_context(s);
-	/* A query_timeout that somebody has chosen has always limited writes, too. */
-	if (sql_session_is_set(s, "insert_timeout") || !sql_session_is_set(s, "query_timeout"))
-		cx.query_timeout_ms = 1000 * sql_session_int(s, "insert_timeout", 14400);
+	cx.query_timeout_ms = 1000 * sql_session_int(s, "insert_timeout", 14400);
 	return cx;
 }
 

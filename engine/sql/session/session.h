@@ -102,8 +102,8 @@ bool sql_session_changes(struct sql_session *s, sql_change_fn told, void *arg);
 /* An integer system variable as the session sees it; absent when there is none. */
 int64_t sql_session_int(struct sql_session *s, const char *variable, int64_t absent);
 bool sql_session_bool(struct sql_session *s, const char *variable);
-bool sql_session_is_set(struct sql_session *s,
-                        const char *variable); /* by SET, also to its default value */
+/* Returns whether SET NAMES has replaced the character set of the client's handshake. */
+bool sql_session_has_declared_charset(struct sql_session *s);
 /* Whether materialized views may answer its queries. */
 bool sql_session_rewrites(struct sql_session *s);
 /* Of a duration ("500ms", "30s", "1m", "2h", "30"), in ms. */

@@ -15,7 +15,9 @@
 #include "engine/sql/session/escapes.h"
 #include "lib/data/json.h"
 
-/* What values a variable takes, and what becomes of them. Without OBEYED it is a hint, or what clients set without meaning it:
+/* Behavior follows only the value that a variable shows, never whether it has been set.
+ *
+ * What values a variable takes, and what becomes of them. Without OBEYED it is a hint, or what clients set without meaning it:
  * accepted with a warning. One whose effect would be missed is FIXED: only its default is taken. */
 enum {
 	READ_ONLY = 1,
@@ -27,7 +29,9 @@ enum {
 	PART = 64,
 	DURATION = 128,
 	PRICE = 256,
-	ISOLATION = 512
+	ISOLATION = 512,
+	AUTO = 1024, /* A Boolean or an integer also takes "auto". */
+	LOCAL = 2048 /* A global value is stored, but no session inherits it. */
 };
 
 #define TEXT(number) #number
@@ -40,7 +44,7 @@ static const struct var {
 	int flags;
 } vars[] = {
 	{ "auto_increment_increment", SQL_VAR_INT, "1", FIXED },
-	{ "autocommit", SQL_VAR_BOOL, "true", 0 },
+	{ "autocommit", SQL_VAR_BOOL, "true", LOCAL },
 	{ "big_query_profile_threshold", SQL_VAR_STRING, "100ms", OBEYED | DURATION },
 	{ "broadcast_row_limit", SQL_VAR_INT, "15000000", COUNT },
 	{ "catalog", SQL_VAR_STRING, "default_catalog", READ_ONLY },
@@ -48,11 +52,11 @@ static const struct var {
 	{ "cbo_enable_low_cardinality_optimize", SQL_VAR_BOOL, "true", 0 },
 	{ "cbo_eq_base_type", SQL_VAR_STRING, "decimal", FIXED },
 	{ "cbo_push_down_topn_limit", SQL_VAR_INT, "1000", 0 },
-	{ "character_set_client", SQL_VAR_STRING, "utf8mb4", CHARSET },
-	{ "character_set_connection", SQL_VAR_STRING, "utf8mb4", CHARSET },
+	{ "character_set_client", SQL_VAR_STRING, "utf8mb4", CHARSET | LOCAL },
+	{ "character_set_connection", SQL_VAR_STRING, "utf8mb4", CHARSET | LOCAL },
 	{ "character_set_database", SQL_VAR_STRING, "utf8mb4", 0 },
 	{ "character_set_filesystem", SQL_VAR_STRING, "binary", READ_ONLY },
-	{ "character_set_results", SQL_VAR_STRING, "utf8mb4", CHARSET },
+	{ "character_set_results", SQL_VAR_STRING, "utf8mb4", CHARSET | LOCAL },
 	{ "character_set_server", SQL_VAR_STRING, "utf8mb4", 0 },
 	{ "character_set_system", SQL_VAR_STRING, "utf8mb4", READ_ONLY },
 	{ "collation_connection", SQL_VAR_STRING, "utf8mb4_general_ci", 0 },
@@ -76,7 +80,7 @@ static const struct var {
 	{ "enable_pipeline_engine", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_plan_analyzer", SQL_VAR_BOOL, "false", 0 },
 	{ "enable_profile", SQL_VAR_BOOL, "false", OBEYED },
-	{ "enable_query_cache", SQL_VAR_BOOL, "true", OBEYED },
+	{ "enable_query_cache", SQL_VAR_BOOL, "auto", OBEYED | AUTO },
 	{ "enable_query_queue_load", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_select", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_query_queue_statistic", SQL_VAR_BOOL, "false", 0 },
@@ -138,7 +142,7 @@ static const struct var {
 	  OBEYED | COUNT },
 	{ "query_cache_size", SQL_VAR_INT, "0", COUNT },
 	{ "query_cache_type", SQL_VAR_INT, "0", COUNT },
-	{ "query_goal", SQL_VAR_STRING, "fast", OBEYED },
+	{ "query_goal", SQL_VAR_STRING, "auto", OBEYED },
 	{ "query_mem_limit", SQL_VAR_INT, "0", OBEYED },
 	{ "query_queue_concurrency_limit", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "query_queue_cpu_used_permille_limit", SQL_VAR_INT, "0", COUNT },
@@ -162,7 +166,7 @@ static const struct var {
 	{ "roost_price_1000_puts", SQL_VAR_STRING, "0.005", OBEYED | PRICE },
 	{ "roost_price_gb", SQL_VAR_STRING, "0", OBEYED | PRICE },
 	{ "roost_price_node_hour", SQL_VAR_STRING, "0.2", OBEYED | PRICE },
-	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
+	{ "roost_query_cache_rows", SQL_VAR_INT, "auto", OBEYED | COUNT | AUTO },
 	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "roost_scan_aggregation_rows", SQL_VAR_INT, "200000", OBEYED | COUNT },
 	{ "roost_scan_summaries", SQL_VAR_STRING, "auto", OBEYED },
@@ -180,9 +184,9 @@ static const struct var {
 	{ "sql_log_bin", SQL_VAR_BOOL, "false", 0 },
 	{ "sql_mode", SQL_VAR_STRING, "ONLY_FULL_GROUP_BY", OBEYED },
 	{ "sql_notes", SQL_VAR_BOOL, "true", 0 },
-	{ "sql_quote_show_create", SQL_VAR_BOOL, "true", 0 },
+	{ "sql_quote_show_create", SQL_VAR_BOOL, "auto", OBEYED | AUTO | LOCAL },
 	{ "sql_safe_updates", SQL_VAR_BOOL, "false", OBEYED },
-	{ "sql_select_limit", SQL_VAR_INT, "9223372036854775807", OBEYED | COUNT },
+	{ "sql_select_limit", SQL_VAR_INT, "9223372036854775807", OBEYED | COUNT | LOCAL },
 	{ "sql_warnings", SQL_VAR_BOOL, "false", 0 },
 	{ "storage_engine", SQL_VAR_STRING, "OLAP", 0 },
 	{ "system_time_zone", SQL_VAR_STRING, "UTC", READ_ONLY },
@@ -225,34 +229,60 @@ static char *own_value(const struct sql_session *s, const struct var *v)
 	return strcmp(v->name, "catalog") == 0 ? str_dup(meta_catalog_name(s->db)) : NULL;
 }
 
-static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope scope)
+/* Returns the value that SET has given the variable, or NULL. */
+static char *assigned(struct sql_session *s, const struct var *v, enum sql_scope scope)
 {
-	char *own = v->flags & READ_ONLY ? own_value(s, v) : NULL;
-	if (own)
-		return own;
 	const char *text = scope == SQL_SCOPE_SESSION ? map_get(s->variables, v->name) : NULL;
-	if (text)
-		return xstrdup(text);
-	const bool of_drivers = strcmp(v->name, "roost_driver_transactions") == 0;
-	if (of_drivers && scope == SQL_SCOPE_SESSION && s->driver_transactions)
-		return xstrdup(s->driver_transactions);
-	if (v->flags & READ_ONLY || !s->server->meta)
-		return xstrdup(v->value);
-	struct meta *m = s->server->meta;
+	if (!text && scope == SQL_SCOPE_SESSION &&
+	    strcmp(v->name, "roost_driver_transactions") == 0)
+		text = s->driver_transactions;
+	if (text || !s->server->meta || (scope == SQL_SCOPE_SESSION && v->flags & LOCAL))
+		return text ? xstrdup(text) : NULL;
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
 	meta_rdlock(m);
 	text = meta_variable(m, v->name);
+	return text ? xstrdup(text) : NULL;
+}
+
+/* A query_timeout other than the default also limits writes, unless insert_timeout is set. Returns NULL if there is none. */
+static char *chosen_query_timeout(struct sql_session *s, enum sql_scope scope)
+{
+	const struct var *v = find("query_timeout");
+	autofree char *own = assigned(s, v, scope), *global = assigned(s, v, SQL_SCOPE_GLOBAL);
+	const bool differs =
+		(own && strcmp(own, v->value) != 0) || (global && strcmp(global, v->value) != 0);
+	return differs ? TAKE_PTR(own) : NULL;
+}
+
+static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope scope)
+{
+	char *value = v->flags & READ_ONLY ? own_value(s, v) : assigned(s, v, scope);
+	if (!value && strcmp(v->name, "insert_timeout") == 0)
+		value = chosen_query_timeout(s, scope);
 	/* A new catalog stores that variable, so only one from an earlier release lacks it. */
-	const char *unset = of_drivers ? "undecided" : v->value;
-	char *copy = xstrdup(text ? text : unset);
-	meta_rdunlock(m);
-	return copy;
+	if (!value && s->server->meta && strcmp(v->name, "roost_driver_transactions") == 0)
+		value = xstrdup("undecided");
+	return value ? value : xstrdup(v->value);
+}
+
+const char *sql_var_dialect(const struct sql_session *s)
+{
+	static const char *const names[] = { [SQL_DIALECT_STARROCKS] = "StarRocks",
+		                             [SQL_DIALECT_TRINO] = "trino",
+		                             [SQL_DIALECT_ATHENA] = "athena" };
+	return names[s->dialect];
 }
 
 static char *shown(struct sql_session *s, const struct var *v, enum sql_scope scope)
 {
-	char *value = value_of(s, v, scope);
-	bool mode = scope == SQL_SCOPE_SESSION && strcmp(v->name, "sql_mode") == 0;
-	return mode ? sql_escapes_shown(s, value) : value;
+	autofree char *value = value_of(s, v, scope);
+	if (scope == SQL_SCOPE_SESSION && strcmp(v->name, "sql_mode") == 0)
+		return sql_escapes_shown(s, TAKE_PTR(value));
+	/* A session keeps the dialect of its login when the global one changes. */
+	if (scope == SQL_SCOPE_SESSION && strcmp(v->name, "sql_dialect") == 0 &&
+	    !map_get(s->variables, v->name) && sql_dialect_named(value) != s->dialect)
+		return xstrdup(sql_var_dialect(s));
+	return TAKE_PTR(value);
 }
 
 static int unknown(const char *name, struct err *err)
@@ -268,40 +298,8 @@ int sql_var_get(struct sql_session *s, const char *name, enum sql_scope scope, c
 		return unknown(name, err);
 	*ret = shown(s, v, scope);
 	if (ret_type)
-		*ret_type = v->type;
+		*ret_type = strcmp(*ret, "auto") == 0 ? SQL_VAR_STRING : v->type;
 	return 0;
-}
-
-int64_t sql_session_int(struct sql_session *s, const char *variable, int64_t absent)
-{
-	autofree char *text = NULL;
-	int64_t v = 0;
-	if (sql_var_get(s, variable, SQL_SCOPE_SESSION, &text, NULL, NULL) < 0 ||
-	    str_to_i64(str_of(text), &v) < 0)
-		return absent;
-	return v;
-}
-
-bool sql_session_bool(struct sql_session *s, const char *variable)
-{
-	autofree char *text = NULL;
-	return sql_var_get(s, variable, SQL_SCOPE_SESSION, &text, NULL, NULL) == 0 &&
-	       strcmp(text, "true") == 0;
-}
-
-bool sql_session_uses_latin1(struct sql_session *s, const char *variable)
-{
-	return s && str_caseeqs(str_of(map_get(s->variables, variable)), "latin1");
-}
-
-bool sql_session_is_set(struct sql_session *s, const char *variable)
-{
-	if (map_get(s->variables, variable) || !s->server->meta)
-		return map_get(s->variables, variable);
-	meta_rdlock(s->server->meta);
-	bool set = meta_variable(s->server->meta, variable);
-	meta_rdunlock(s->server->meta);
-	return set;
 }
 
 /* -1: no duration, or one of more than 30 days. */
@@ -359,7 +357,8 @@ bool sql_var_medium(const char *text, enum coord_medium *ret)
 bool sql_var_goal(const char *text, enum coord_goal *ret, double *ret_limit)
 {
 	struct str s = str_of(text);
-	*ret = str_caseeqs(s, "fast")    ? COORD_FAST
+	const bool is_fast = str_caseeqs(s, "fast") || str_caseeqs(s, "auto");
+	*ret = is_fast                   ? COORD_FAST
 	       : str_caseeqs(s, "cheap") ? COORD_CHEAP
 	       : *text == '$'            ? COORD_MONEY
 	                                 : COORD_SECONDS;
@@ -441,7 +440,7 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 	    strcasecmp(value, "row") != 0 && strcasecmp(value, "column") != 0)
 		allowed = "auto, row or column";
 	if (strcmp(v->name, "query_goal") == 0 && !sql_var_goal(value, &goal, &part))
-		allowed = "fast, cheap, a time such as 30s, or money such as $0.05";
+		allowed = "auto, fast, cheap, a time such as 30s, or money such as $0.05";
 	if (!allowed)
 		return 0;
 	return err_set(err, SQL_ERR(1231), "Variable '%s' can't be set to the value of '%s': %s",
@@ -459,6 +458,14 @@ static int check_dialect(const char *value, struct err *err)
 	               value);
 }
 
+/* Returns the word that a Boolean or integer variable shows while nobody has chosen a value, or NULL. */
+static const char *open_value(const struct var *v)
+{
+	if (strcmp(v->name, "roost_driver_transactions") == 0)
+		return "undecided";
+	return v->flags & AUTO ? "auto" : NULL;
+}
+
 static int checked(const struct sql_session *s, const struct var *v, const char *value, char **ret,
                    struct err *err)
 {
@@ -467,6 +474,10 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	if (v->flags & READ_ONLY)
 		return err_set(err, SQL_ERR(1238), "Variable '%s' is a read only variable",
 		               v->name);
+	if (open_value(v) && str_caseeqs(str_of(value), open_value(v))) {
+		*ret = xstrdup(open_value(v));
+		return 0;
+	}
 	if (v->type == SQL_VAR_BOOL) {
 		word = as_bool(value);
 		if (!word)
@@ -542,10 +553,8 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 		return err_set(err, SQL_ERR(1235),
 		               "init_connect is not supported; use SET GLOBAL for variables, and "
 		               "SET DEFAULT ROLE for roles");
-	bool obeyed = v->flags & OBEYED ||
-	              (strcmp(v->name, "autocommit") == 0 && scope == SQL_SCOPE_SESSION);
-	/* Obeying a stored global limit would truncate results after an upgrade. */
-	if (scope == SQL_SCOPE_GLOBAL && strcmp(v->name, "sql_select_limit") == 0)
+	bool obeyed = v->flags & OBEYED || strcmp(v->name, "autocommit") == 0;
+	if (scope == SQL_SCOPE_GLOBAL && v->flags & LOCAL)
 		obeyed = false;
 	if (v->flags & CHARSET ? strcasecmp(text, "latin1") == 0 && scope == SQL_SCOPE_GLOBAL
 	                       : !obeyed && strcasecmp(text, v->value) != 0)

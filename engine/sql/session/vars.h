@@ -22,6 +22,10 @@ void sql_var_list(struct sql_session *s, enum sql_scope scope, struct sql_rows *
 void sql_var_list_verbose(struct sql_session *s, struct sql_rows *rows); /* with their defaults */
 
 char *sql_session_text(struct sql_session *s, const char *variable); /* malloc'd */
+bool sql_session_is_auto(struct sql_session *s, const char *variable);
+bool sql_session_limits_rows(struct sql_session *s); /* It has a sql_select_limit. */
+/* Returns the session's dialect as a value of sql_dialect. */
+const char *sql_var_dialect(const struct sql_session *s);
 /* Values of exchange_medium and query_goal; false: it is none. */
 bool sql_var_medium(const char *text, enum coord_medium *ret);
 bool sql_var_goal(const char *text, enum coord_goal *ret, double *ret_limit);

@@ -7,7 +7,7 @@
 /* mysqldump sets this variable before it reads a definition. */
 static inline bool sql_is_dumping(const struct sql_session *s)
 {
-	return map_get(s->variables, "sql_quote_show_create") != NULL;
+	return str_eqs(str_of(map_get(s->variables, "sql_quote_show_create")), "true");
 }
 
 /* To a dump a materialized view is a view: it is created after the tables, and its rows are skipped. */

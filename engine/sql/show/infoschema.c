@@ -380,7 +380,8 @@ static const struct infotable {
 	  "CREATED_TIME",
 	  sql_infoschema_pipes },
 	{ "policy_references", SQL_POLICY_REFERENCES_COLUMNS, sql_infoschema_policy_references },
-	{ SQL_HISTORY_VIEW, SQL_HISTORY_COLUMNS, fill_nothing }, /* see infoschema_history.h */
+	{ SQL_HISTORY_VIEW, SQL_HISTORY_COLUMNS ",CACHE_MISS",
+	  fill_nothing }, /* see infoschema_history.h */
 	{ "referential_constraints",
 	  "CONSTRAINT_CATALOG,CONSTRAINT_SCHEMA,CONSTRAINT_NAME,UNIQUE_CONSTRAINT_CATALOG,"
 	  "UNIQUE_CONSTRAINT_SCHEMA,UNIQUE_CONSTRAINT_NAME,MATCH_OPTION,UPDATE_RULE,DELETE_RULE,"

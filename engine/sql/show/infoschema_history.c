@@ -103,6 +103,11 @@ static void add_select(struct buf *sql, const json_t *columns, const char *zone)
 		(void)buf_adds(sql, column_at ? ", " : "SELECT ");
 		if (strcmp(name, "TIMESTAMP") == 0 && strcmp(zone, "UTC") != 0)
 			(void)buf_addf(sql, "convert_tz(`%s`, 'UTC', '%s') AS ", name, zone);
+		if (strcmp(name, "CACHE_HIT") == 0 || strcmp(name, "CACHE_MISS") == 0)
+			(void)buf_addf(sql,
+			               "split_part(concat(`CACHE_HIT`, '" SQL_HISTORY_MISS_MARK
+			               "'), '" SQL_HISTORY_MISS_MARK "', %d) AS ",
+			               strcmp(name, "CACHE_HIT") == 0 ? 1 : 2);
 		(void)buf_addf(sql, "`%s`", name);
 	}
 }

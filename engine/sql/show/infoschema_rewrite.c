@@ -126,6 +126,10 @@ static json_t *history_of(struct rewriting *r, const char *alias, struct err *er
 	for (size_t i = SQL_HISTORY_HIDDEN_COLUMNS; i < rows.n_columns; i++)
 		if (is_named(r, rows.columns[i].name))
 			json_array_append_new(columns, json_string(rows.columns[i].name));
+	if (is_named(r, "CACHE_MISS")) {
+		json_array_append_new(columns, json_string("CACHE_MISS"));
+		json_array_append_new(r->named, json_string("CACHE_HIT"));
+	}
 	_cleanup_json_ json_t *recent = relation_of(r, &rows, "recent");
 	const struct sql_history_view view = { &rows, recent, columns };
 	return sql_history_query(r->s, &view, &query, err) < 0 ? NULL

@@ -311,8 +311,9 @@ void sql_depend_on_date(const struct sql_query_context *cx, const char *zone, in
 	sql_depend(&then, (struct sql_dependency){ SQL_ON_DATE, .text = zone });
 }
 
-void sql_depend_on_unknown(struct sql_query *q)
+void sql_depend_on_unknown(struct sql_query *q, enum profile_miss why)
 {
+	profile_record_miss(&q->watch.record, why);
 	q->reads |= SQL_READS_OTHER;
 	if (q->cx->dependencies)
 		q->cx->dependencies->unknown = true;

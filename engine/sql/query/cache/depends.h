@@ -18,7 +18,7 @@ void sql_depend_on_name(const struct sql_query_context *cx, const char *db, cons
 void sql_depend_on_part(const struct sql_query_context *cx, enum meta_part part);
 void sql_depend_on_date(const struct sql_query_context *cx, const char *zone, int64_t now_ms);
 /* The query has read something for which there is no dependency, so nothing of it is cached. */
-void sql_depend_on_unknown(struct sql_query *q);
+void sql_depend_on_unknown(struct sql_query *q, enum profile_miss why);
 void sql_depend_on_rows(struct sql_dependencies *all, const struct coord_version *v, size_t n);
 /* These functions record and return the roles (as in struct sql_allow_context) or the result of sql_may_read(). */
 char *sql_depend_on_roles(const struct sql_query_context *cx);

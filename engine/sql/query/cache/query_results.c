@@ -14,14 +14,18 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-/* NULL: this one's result is not kept. */
-static char *key_of(const struct sql_query *q)
+/* Returns why the query can have no entry, as far as that is known before it is parsed. */
+static enum profile_miss exclusion_of(const struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	if (!cx->keep_results || !cx->dependencies || q->text.len > SQL_PLANS_TEXT ||
-	    strlen(buf_cstr(&q->text)) != q->text.len)
-		return NULL;
-	return sql_cache_key(cx, "result", buf_cstr(&q->text));
+	if (!cx->keep_results || !cx->dependencies)
+		return cx->keep_results && cx->txn ? PROFILE_MISS_TRANSACTION
+		                                   : PROFILE_MISS_DISABLED;
+	if (cx->keep_profile) /* The user wants to see how it runs. */
+		return PROFILE_MISS_PROFILE;
+	if (q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+		return PROFILE_MISS_SIZE;
+	return PROFILE_MISS_NONE;
 }
 
 char *sql_query_bound_key(const struct sql_query *q, const char *kind)
@@ -51,22 +55,50 @@ char *sql_query_bound_key(const struct sql_query *q, const char *kind)
 	                 cx->rewrites, cx->zone, encoded);
 }
 
+/* Answers as the query's resolver does, and records a changed answer as the reason of a miss. */
+static bool answer_and_compare(void *query, const struct sql_dependency *d, struct sql_answer *ret)
+{
+	struct sql_query *q = query;
+	const struct sql_resolver resolver = sql_query_resolver(q);
+	const bool answered = resolver.answer(resolver.arg, d, ret);
+	if (answered && memcmp(ret, &d->answer, sizeof(*ret)) == 0)
+		return true;
+	/* An account without the privilege must not learn that the entry exists. */
+	if (d->kind != SQL_ON_PRIVILEGE)
+		profile_record_miss(&q->watch.record,
+		                    sql_dependency_varies(d) ? PROFILE_MISS_VARIANT
+		                    : d->kind == SQL_ON_ROWS ? PROFILE_MISS_DATA
+		                                             : PROFILE_MISS_DEFINITION);
+	return answered;
+}
+
+static struct sql_result *find(struct sql_query *q)
+{
+	q->watch.record.miss = exclusion_of(q);
+	if (q->watch.record.miss != PROFILE_MISS_NONE)
+		return NULL;
+	q->watch.record.miss = PROFILE_MISS_ABSENT;
+	autofree char *key = sql_cache_key(q->cx, "result", buf_cstr(&q->text));
+	return sql_store_get(q->cx->server->results, key, &sql_result_entry,
+	                     (struct sql_resolver){ answer_and_compare, q });
+}
+
 int sql_query_from_results(struct sql_query *q, bool *ret_found)
 {
-	autofree char *key = key_of(q);
-	_cleanup_(sql_result_dropp) struct sql_result *r =
-		key ? sql_store_get(q->cx->server->results, key, &sql_result_entry,
-	                            sql_query_resolver(q))
-		    : NULL;
+	_cleanup_(sql_result_dropp) struct sql_result *r = find(q);
 	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
 	*ret_found = r != NULL;
 	if (!*ret_found)
 		return 0;
+	q->watch.record.miss = PROFILE_MISS_NONE;
+	profile_record_tables(&q->watch.record, r->cost.tables);
+	int rc = sql_query_classify(q, &r->cost);
+	if (rc < 0)
+		return rc;
 	sql_query_report(q, r->advice);
 	sql_results_used++;
 	q->watch.record.cache = PROFILE_RESULT_CACHE;
-	profile_record_tables(&q->watch.record, r->tables);
-	int rc = xchg_reader_open_mem(r->rows, r->len, &rows, q->err);
+	rc = xchg_reader_open_mem(r->rows, r->len, &rows, q->err);
 	return rc < 0 ? rc
 	              : sql_result_send(rows, (const char *const *)r->names, r->types, r->n_names,
 	                                q->sink, q->err);
@@ -78,21 +110,40 @@ bool sql_query_is_repeatable(const struct sql_query *q)
 	                          : q->attempt.bound && !q->warned && !q->is_volatile;
 }
 
+/* Returns why the result of a query that has run cannot serve another. */
+static enum profile_miss obstacle_of(const struct sql_query *q)
+{
+	const struct sql_plan *p = q->attempt.planned;
+	if (q->warned)
+		return PROFILE_MISS_WARNING;
+	if (!sql_query_is_repeatable(q) || q->cx->dependencies->unknown)
+		return PROFILE_MISS_VOLATILE;
+	/* A lookup is as cheap as its cached result, and would displace others. */
+	return p && p->generic && p->generic->lookup ? PROFILE_MISS_LOOKUP : PROFILE_MISS_NONE;
+}
+
 void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 {
-	autofree char *key = key_of(q);
+	if (exclusion_of(q) != PROFILE_MISS_NONE)
+		return;
 	_cleanup_buf_ struct buf bytes = BUF_INIT(SQL_RESULT_BYTES);
 	const struct coord_dag *d = q->attempt.dag;
-	if (!key || q->cx->dependencies->unknown || !sql_query_is_repeatable(q) ||
-	    xchg_reader_copy(rows, &bytes, NULL) < 0)
+	enum profile_miss obstacle = obstacle_of(q);
+	if (obstacle == PROFILE_MISS_NONE && xchg_reader_copy(rows, &bytes, NULL) < 0)
+		obstacle = PROFILE_MISS_SIZE;
+	profile_record_miss(&q->watch.record, obstacle);
+	if (obstacle != PROFILE_MISS_NONE)
 		return;
+	autofree char *key = sql_cache_key(q->cx, "result", buf_cstr(&q->text));
 	struct sql_result *r = sql_entry_new(
 		&sql_result_entry,
 		q->attempt.planned ? &q->attempt.planned->entry.dependencies : q->cx->dependencies);
 	const char *const *names =
 		(const char *const *)(q->attempt.planned ? q->attempt.planned->names
 	                                                 : q->attempt.bound->names);
-	r->tables = str_dup(str_of(d->cost.tables));
+	r->cost = d->cost;
+	r->cost.dbs = json_deep_copy(d->cost.dbs);
+	r->cost.tables = str_dup(str_of(d->cost.tables));
 	r->advice = sql_query_advice(q);
 	r->len = bytes.len;
 	r->rows = buf_take(&bytes);

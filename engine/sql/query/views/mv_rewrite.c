@@ -161,7 +161,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		rewrite_narrow(&best.v);
 	}
 	if (stale)
-		sql_depend_on_unknown(q);
+		sql_depend_on_unknown(q, PROFILE_MISS_STALE_VIEW);
 	q->attempt.views.used = true;
 	if (best.unmerged) {
 		json_decref(q->attempt.bound->node);
