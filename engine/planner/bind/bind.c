@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/planner/bind/aliases.h"
 #include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/scope.h"
@@ -34,6 +35,7 @@ struct select {
 	struct bind_names names; /* what the user sees */
 	struct bind_names alias; /* the aliases the user gave, else "" */
 	int64_t modes;           /* SQL_MODE_… */
+	struct bind_chains chains;
 };
 
 static void add_item(struct select *s, json_t *item, char *name, const char *alias)
@@ -42,6 +44,8 @@ static void add_item(struct select *s, json_t *item, char *name, const char *ali
 	json_array_append_new(s->items, item);
 	vec_push(&s->names, name);
 	vec_push(&s->alias, xstrdup(alias));
+	vec_push(&s->chains.copies, s->chains.current);
+	s->chains.current = 0;
 }
 
 /* table: "" for a column that has no qualified name. */
@@ -102,7 +106,11 @@ static struct bind_context context(struct select *s, const char *clause, enum bi
 {
 	if (aliases == BIND_COLUMNS_FIRST && s->modes & SQL_MODE_ALIASES_FIRST)
 		aliases = BIND_ALIASES_FIRST;
+	/* GROUP BY ALL must see the columns of each item, and a stored digest has the copies. */
+	const bool copies = data_is(s->node, "aggregate_handling", "FORCE_AGGREGATES") ||
+	                    s->b->catalog->overflow & BIND_AS_STORED;
 	return (struct bind_context){ .b = s->b,
+		                      .chains = copies ? NULL : &s->chains,
 		                      .scope = &s->scope,
 		                      .ctes = s->ctes,
 		                      .clause = clause,
@@ -268,21 +276,21 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 	(void)json_object_del(node, "modes");
 	int rc = bind_select_parts(&s);
 	if (rc == 0)
+		rc = bind_split_chains(b, &s.chains, node);
+	if (rc == 0)
 		bind_tried_keys(node);
 	if (rc == 0 && s.modes & SQL_MODE_LOOSE_GROUP_BY)
 		bind_ungrouped(&s.scope, node);
 	if (rc == 0 && b->catalog->ungrouped)
 		bind_list_ungrouped(&s.scope, node, b->catalog->ungrouped);
-	for (size_t i = 0; rc == 0 && i < s.names.n; i++) {
-		char number[24];
-		snprintf(number, sizeof(number), "c%zu", i);
-		ast_alias(json_array_get(items, i), number);
-	}
 	if (rc == 0) {
+		bind_number_items(json_object_get(node, "select_list"));
 		bind_having_as_where(&s.scope, node);
 		rc = bind_totals(&s.scope, ctes, node, b->err);
 		bind_shuffle(b, &s.scope, node);
+		bind_join_chains(b, &s.chains, node);
 	}
+	bind_chains_clear(&s.chains);
 	bind_scope_free(&s.scope);
 	bind_names_free(&s.alias);
 	if (rc < 0)
@@ -377,11 +385,8 @@ static int bind_set(struct bind *b, const struct bind_cte *ctes, const struct bi
 static json_t *numbered_names(size_t n)
 {
 	json_t *names = json_array();
-	for (size_t i = 0; i < n; i++) {
-		char number[24];
-		snprintf(number, sizeof(number), "c%zu", i);
-		json_array_append_new(names, json_string(number));
-	}
+	for (size_t i = 0; i < n; i++)
+		json_array_append_new(names, json_sprintf("c%zu", i));
 	return names;
 }
 

@@ -159,9 +159,9 @@ static json_t *unless_total(const json_t *key, json_t *value)
 	return ast_new_case(compare_grouping_to_0("COMPARE_EQUAL", key), value, ast_new_null());
 }
 
-static bool is_grouped(const struct grouping *g, json_t *node)
+bool bind_is_grouped(const json_t *keys, json_t *node)
 {
-	return is_aggregate(node) || (*ast_class(node) && bind_is_group_key(g->keys, node));
+	return is_aggregate(node) || (*ast_class(node) && bind_is_group_key(keys, node));
 }
 
 /* The column may be part of another spelling of a key, so it is NULL where that key is totaled. In several keys it stays ungrouped,
@@ -170,7 +170,7 @@ static json_t *any_value(void *arg, json_t *node)
 {
 	const struct grouping *g = arg;
 	const json_t *user = NULL;
-	if (is_grouped(g, node))
+	if (bind_is_grouped(g->keys, node))
 		return json_incref(node);
 	if (!is_own_column(g, node))
 		return NULL;
@@ -268,7 +268,7 @@ static int note_ungrouped(void *arg, json_t *node, struct err *err)
 {
 	struct ungrouped *u = arg;
 	(void)err;
-	if (is_grouped(u->grouping, node))
+	if (bind_is_grouped(u->grouping->keys, node))
 		return AST_SKIP;
 	if (json_object_get(node, AST_OFFSET))
 		u->offset = json_object_get(node, AST_OFFSET);

@@ -10,6 +10,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/nearest.h"
+#include "engine/planner/bind/aliases.h"
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -136,7 +137,7 @@ static int copy_alias(struct bind_context *cx, size_t item, json_t **ret)
 			"Another select item cannot use the alias '%.*s', because its expression "
 			"is not deterministic; compute it in a subquery",
 			NAME_SHOWN_MAX, name);
-	return bind_copy_item(cx, item, ret);
+	return bind_use_alias(cx, item, ret);
 }
 
 static bool is_grouped(const struct bind_context *cx, const char *name)

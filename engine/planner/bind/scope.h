@@ -80,7 +80,8 @@ struct bind_context { /* where an expression stands */
 	bool in_select_list; /* aliases are the earlier items', and follow the columns of outer queries */
 	const struct bind_names *alias_names; /* "" where an item has no alias of its own */
 	json_t *items;                        /* the bound select list */
-	const json_t *groups; /* in HAVING: a grouped column hides an alias of its name */
+	struct bind_chains *chains; /* NULL if each use of an alias must be a copy (aliases.h). */
+	const json_t *groups;       /* in HAVING: a grouped column hides an alias of its name */
 	int in_aggregate;
 	const struct bind_lambda *lambda;
 };
@@ -113,6 +114,8 @@ int bind_copy_table(struct bind *b, const char *db, const char *name, bool targe
                     struct plan_table **ret);
 /* grouping.c, for a SELECT whose expressions are bound. The keys become the items that have columns but no aggregates or windows. */
 void bind_group_by_all(const struct bind_scope *scope, json_t *node);
+/* Returns whether the node is an aggregate or one of the group keys. */
+bool bind_is_grouped(const json_t *keys, json_t *node);
 /* Not counting those of subqueries. */
 bool bind_has_aggregate(json_t *e);
 /* If it aggregates, the columns that are neither grouped nor aggregated become calls of any_value. */
