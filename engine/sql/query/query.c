@@ -164,7 +164,7 @@ static int plan_and_admit(struct sql_query *q, struct str sql, bool first)
 static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader **ret_rows)
 {
 	if (!x->by.at_ms)
-		x->by = deadline_in(q->cx->query_timeout_ms - q->lookup_ms);
+		x->by = deadline_in(sql_query_time_left(q));
 	struct coord_job job = {
 		.query_id = x->id,
 		.by = x->by,

@@ -150,6 +150,25 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 	return 0;
 }
 
+int64_t sql_query_time_left(const struct sql_query *q)
+{
+	const struct profile_run *r = &q->watch;
+	const int64_t open_us = r->phase == PROFILE_PLANNING ? clock_mono_us() - r->at_us : 0,
+		      planning_ms =
+			      r->began_us ? (r->took_us[PROFILE_PLANNING] + open_us) / 1000 : 0;
+	return q->cx->query_timeout_ms - MAX(planning_ms, q->lookup_ms);
+}
+
+int sql_query_check_time(const struct sql_query *q)
+{
+	if (!q->cx->session || !q->watch.began_us || sql_query_time_left(q) > 0)
+		return 0;
+	return err_cause(q->err, RPC_CAUSE_TIMEOUT,
+	                 err_set(q->err, SQL_ERR(3024),
+	                         "Query exceeded its time limit of %lld s during planning",
+	                         (long long)q->cx->query_timeout_ms / 1000));
+}
+
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
 {
 	struct admit_cost before = { 0 };

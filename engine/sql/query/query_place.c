@@ -55,7 +55,11 @@ static int place(struct sql_query *q, size_t width)
 		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };
 	q->steps[SQL_STEP_PLACE]++;
-	const int rc = sql_query_plan_cached(q, &in);
+	int rc = sql_query_check_time(q);
+	if (rc == 0)
+		rc = sql_query_plan_cached(q, &in);
+	if (rc == 0)
+		rc = sql_query_check_time(q);
 	if (rc < 0)
 		return rc;
 	if (q->rows && q->attempt.dag->n_stages)

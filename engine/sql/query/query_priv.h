@@ -255,6 +255,9 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 int sql_query_classify(struct sql_query *q, const struct coord_cost *cost);
 /* Classifies a planned query, and returns its limits. */
 int sql_query_limits(struct sql_query *q, struct admit_limits *ret);
+/* Returns the milliseconds of query_timeout that planning has left. Time in a queue does not count. */
+int64_t sql_query_time_left(const struct sql_query *q);
+int sql_query_check_time(const struct sql_query *q); /* Fails with 3024 if none is left. */
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);

@@ -250,13 +250,26 @@ json_t *plan_fold_constants(struct plan_pruner *p, json_t *tree, const struct pl
 	return copy;
 }
 
-static bool is_false(struct plan_pruner *p, const struct plan_scan *s, json_t *e)
+/* Returns the conditions that read no column and that only DuckDB can decide. The scan's own filters need no pruning. */
+static json_t *undecided_constants(const struct plan_scan *s)
 {
-	_cleanup_(plan_condition_freep) struct plan_condition *c =
-		plan_condition_new(json_incref(e));
-	if (!plan_condition_is_of(c, NULL) || plan_truth_of(s, e) != PLAN_MAY_HOLD)
+	_cleanup_json_ json_t *constants = json_array();
+	DATA_EACH(e, s->conditions) {
+		_cleanup_(plan_condition_freep) struct plan_condition *c =
+			plan_condition_new(json_incref(e));
+		if (plan_condition_is_of(c, NULL) && plan_truth_of(s, e) == PLAN_MAY_HOLD)
+			json_array_append(constants, e);
+	}
+	return plan_select_among(constants, s->filters, false);
+}
+
+static bool has_false_constant(struct plan_pruner *p, const struct plan_scan *s)
+{
+	_cleanup_json_ json_t *constants = undecided_constants(s);
+	if (!json_array_size(constants))
 		return false;
-	_cleanup_json_ json_t *select = plan_select_integers(ast_new_int(1), NULL, json_incref(e));
+	_cleanup_json_ json_t *select =
+		plan_select_integers(ast_new_int(1), NULL, plan_all_of(TAKE_PTR(constants)));
 	_cleanup_(plan_runs_clear) plan_runs rows = { 0 };
 	return plan_evaluate_integers(p, select, NULL, 1, &rows) && !rows.n;
 }
@@ -268,8 +281,6 @@ void plan_prune_by_constants(struct plan_pruner *p)
 		if (!p->looks_up || s->table->storage == META_LOCAL || s->table == p->q->target ||
 		    !plan_pruner_applies(p, PLAN_RULE_BOUNDS))
 			continue;
-		DATA_EACH(e, s->conditions)
-			s->empty =
-				s->empty || (!plan_find_equal(s->filters, e) && is_false(p, s, e));
+		s->empty = s->empty || has_false_constant(p, s);
 	}
 }

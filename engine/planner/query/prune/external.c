@@ -160,9 +160,10 @@ static bool *needed_tuples(struct external *x, const struct plan_tuples *tuples,
 		autofree bool *passing = plan_passing_tuples(x->pruner, s, tuples, conditions);
 		if (!passing)
 			return NULL;
-		for (size_t i = json_array_size(undecided_of(x, s)); i-- > 0;)
-			if (!plan_find_equal(conditions, json_array_get(undecided_of(x, s), i)))
-				json_array_remove(undecided_of(x, s), i);
+		_cleanup_json_ json_t *left =
+			plan_select_among(undecided_of(x, s), conditions, true);
+		json_array_clear(undecided_of(x, s));
+		json_array_extend(undecided_of(x, s), left);
 		for (size_t i = 0; needed && i < count(tuples->arg); i++)
 			needed[i] |= passing[i];
 		needed = needed ? needed : TAKE_PTR(passing);

@@ -80,6 +80,22 @@ json_t *plan_find_equal(const json_t *list, const json_t *e)
 	return NULL;
 }
 
+json_t *plan_select_among(const json_t *conditions, const json_t *others, bool among)
+{
+	_cleanup_json_ json_t *texts = json_object();
+	json_t *selected = json_array();
+	DATA_EACH(e, json_array_size(conditions) ? others : NULL) {
+		autofree char *text = data_json_text(e);
+		json_object_set_new_nocheck(texts, text, json_true());
+	}
+	DATA_EACH(e, conditions) {
+		autofree char *text = data_json_text(e);
+		if ((json_object_get(texts, text) != NULL) == among)
+			json_array_append(selected, e);
+	}
+	return selected;
+}
+
 /* Later passes change the query's tree in place, so a condition must not share its nodes. */
 static void add_copy(struct plan_scan *s, const json_t *e)
 {

@@ -14,6 +14,8 @@ json_t *plan_reading_conjuncts(const struct plan_query *q, const struct plan_sca
                                const struct plan_reading *r);
 /* Returns the borrowed element of the list that equals e, or NULL. */
 json_t *plan_find_equal(const json_t *list, const json_t *e);
+/* Returns a new array of the conditions that equal one of `others`, or with `among` false none of them. It takes linear time. */
+json_t *plan_select_among(const json_t *conditions, const json_t *others, bool among);
 
 enum plan_truth { PLAN_FAILS, PLAN_MAY_HOLD, PLAN_HOLDS };
 /* Decides comparisons of literals, such as 1 = 0, with the values that the scan's parameters have in this run. */
