@@ -165,6 +165,10 @@ const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_e
 bool plan_star_is_factor(const struct plan_star *x,
                          const struct rel_expr *e); /* it reads no number of the facts */
 const struct rel_expr *plan_star_integer(struct rel_query *q, int n);
+const char *plan_star_decimal(struct rel_query *q, int precision, int scale); /* a type's name */
+const struct rel_expr *plan_star_node(struct rel_query *q, enum rel_expr_kind kind,
+                                      const char *name, const char *type, struct rel_exprs args);
+bool plan_star_is_null(const struct rel_expr *e); /* the constant */
 /* otherwise may be NULL. */
 const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
                                       const struct rel_expr *when, const struct rel_expr *then,
@@ -186,7 +190,8 @@ bool plan_star_computes_with_lookups(struct plan_star *x, const struct rel_expr 
 size_t plan_star_step(struct plan_star *x, const struct rel_expr *e);
 const char *plan_star_operator(const struct rel_expr *e);            /* "+", "-", "*" or "" */
 bool plan_star_is_named(const struct rel_expr *e, const char *name); /* a call or an operator */
-bool plan_star_is_bin(const struct rel_expr *e); /* a rounded quotient, as histograms have it */
+int64_t plan_star_places(const struct rel_expr *e); /* of a rounding call; -1 if not constant */
+bool plan_star_is_bin(const struct rel_expr *e);    /* a rounded quotient, as histograms have it */
 bool plan_star_is_real(enum xchg_type type);
 /* The type of the steps that compute a value of this type. */
 const char *plan_star_step_type(const char *name);
@@ -201,6 +206,11 @@ const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, co
 
 /* ---- star_composite.c ---- */
 enum { PLAN_STAR_PARTS_MAX = 6 };
+/* Returns the condition of a call's FILTER, or NULL. */
+const struct rel_expr *plan_star_filter_of(const struct rel_expr *call);
+/* Returns e where the condition, which may be NULL, holds. */
+const struct rel_expr *plan_star_only(struct rel_query *q, const struct rel_expr *when,
+                                      const struct rel_expr *e);
 /* Whether an expanded aggregate follows from several measures. Then the second adds those, and the third combines them. */
 bool plan_star_is_composite(struct plan_star *x, const struct rel_expr *call);
 void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,

@@ -26,19 +26,19 @@ static const struct composite *composite_of(const struct rel_expr *call)
 	return NULL;
 }
 
-/* The condition of a call's FILTER, or NULL. */
-static const struct rel_expr *filter_of(const struct rel_expr *call)
+const struct rel_expr *plan_star_filter_of(const struct rel_expr *call)
 {
-	const struct rel_expr *last = call->args.v[call->args.n - 1];
-	return last->kind == REL_EXPR_FILTER ? last->args.v[0] : NULL;
+	const struct rel_expr *last = call->args.n ? call->args.v[call->args.n - 1] : NULL;
+	return last && last->kind == REL_EXPR_FILTER ? last->args.v[0] : NULL;
 }
 
 bool plan_star_is_composite(struct plan_star *x, const struct rel_expr *call)
 {
 	const struct composite *c = call->flags || !call->args.n ? NULL : composite_of(call);
 	const size_t n = c && c->kind >= COVARIANCE ? 2 : 1;
-	if (!c || call->args.n != n + (filter_of(call) != NULL) ||
-	    (filter_of(call) && !plan_star_computes_with_lookups(x, filter_of(call))))
+	const struct rel_expr *filter = plan_star_filter_of(call);
+	if (!c || call->args.n != n + (filter != NULL) ||
+	    (filter && !plan_star_computes_with_lookups(x, filter)))
 		return false;
 	const struct rel_expr *first = call->args.v[0], *last = call->args.v[n - 1];
 	if (c->kind >= AT_MAX)
@@ -51,9 +51,8 @@ bool plan_star_is_composite(struct plan_star *x, const struct rel_expr *call)
 	       plan_star_computes_with_lookups(x, last);
 }
 
-/* when may be NULL. */
-static const struct rel_expr *only(struct rel_query *q, const struct rel_expr *when,
-                                   const struct rel_expr *e)
+const struct rel_expr *plan_star_only(struct rel_query *q, const struct rel_expr *when,
+                                      const struct rel_expr *e)
 {
 	return when ? plan_star_case(q, e->type, when, e, NULL) : e;
 }
@@ -71,7 +70,8 @@ void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
 	struct rel_query *q = x->q;
 	const enum kind kind = composite_of(call)->kind;
 	const struct rel_expr *first = call->args.v[0],
-			      *last = only(q, filter_of(call), call->args.v[kind >= COVARIANCE]);
+			      *last = plan_star_only(q, plan_star_filter_of(call),
+	                                             call->args.v[kind >= COVARIANCE]);
 	if (kind >= AT_MAX) {
 		parts[VALUE] = plan_star_measure(
 			x, kind == AT_MAX ? "at_max" : "at_min", first->type, last,
@@ -81,10 +81,11 @@ void plan_star_composite_parts(struct plan_star *x, const struct rel_expr *call,
 		return;
 	}
 	/* Only pairs count. */
-	const struct rel_expr *a = kind < COVARIANCE ? last
-	                                             : only(q, plan_star_not_null(q, last), first),
-			      *b = kind < COVARIANCE ? last
-	                                             : only(q, plan_star_not_null(q, first), last);
+	const struct rel_expr *a = last, *b = last;
+	if (kind >= COVARIANCE) {
+		a = plan_star_only(q, plan_star_not_null(q, last), first);
+		b = plan_star_only(q, plan_star_not_null(q, first), last);
+	}
 	parts[COUNT] = plan_star_measure(x, "count", "BIGINT", a, NULL);
 	parts[MEAN_X] = moment(x, "mean", a, b);
 	parts[MEAN_Y] = moment(x, "other_mean", a, b);

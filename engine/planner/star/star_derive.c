@@ -79,17 +79,29 @@ const struct rel_expr *plan_star_integer(struct rel_query *q, int n)
 	return rel_new_constant(q, "INTEGER", text);
 }
 
+const char *plan_star_decimal(struct rel_query *q, int precision, int scale)
+{
+	autofree char *name = xasprintf("DECIMAL(%d,%d)", precision, scale);
+	return rel_strndup(q, name, strlen(name));
+}
+
+const struct rel_expr *plan_star_node(struct rel_query *q, enum rel_expr_kind kind,
+                                      const char *name, const char *type, struct rel_exprs args)
+{
+	return rel_expr_new(q, (struct rel_expr){ kind, .name = name, .type = type, .args = args });
+}
+
+bool plan_star_is_null(const struct rel_expr *e)
+{
+	return e->kind == REL_EXPR_CONSTANT && !e->name;
+}
+
 const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
                                       const struct rel_expr *when, const struct rel_expr *then,
                                       const struct rel_expr *otherwise)
 {
-	return rel_expr_new(
-		q,
-		(struct rel_expr){ .kind = REL_EXPR_CASE,
-	                           .type = type,
-	                           .args = REL_ARGS(when, then,
-	                                            otherwise ? otherwise
-	                                                      : rel_new_constant(q, type, NULL)) });
+	otherwise = otherwise ? otherwise : rel_new_constant(q, type, NULL);
+	return plan_star_node(q, REL_EXPR_CASE, NULL, type, REL_ARGS(when, then, otherwise));
 }
 
 const struct rel_expr *plan_star_not_null(struct rel_query *q, const struct rel_expr *e)

@@ -118,16 +118,13 @@ const struct rel_expr *plan_star_scaled_sum(struct plan_star *x, const struct re
 	struct rel_query *q = x->q;
 	const struct chain c = chain_of(x, e);
 	const struct rel_expr *low = scaled(x, &c, of.min), *high = scaled(x, &c, of.max);
-	const struct rel_expr finite = { .kind = REL_EXPR_AND,
-		                         .type = "BOOLEAN",
-		                         .args = REL_ARGS(
-						 rel_new_call(q, "isfinite", REL_ARGS(low)),
-						 rel_new_call(q, "isfinite", REL_ARGS(high))) };
+	const struct rel_exprs finite = REL_ARGS(rel_new_call(q, "isfinite", REL_ARGS(low)),
+	                                         rel_new_call(q, "isfinite", REL_ARGS(high)));
 	/* A sum starts at 0, so it is never -0. */
 	const struct rel_expr *sum = rel_new_operator(q, "+", scaled_total(x, &c, of.sum),
 	                                              rel_new_constant(q, "DOUBLE", "0"));
-	return plan_star_case(q, "DOUBLE", rel_expr_new(q, finite), sum,
-	                      rel_new_operator(q, "+", low, high));
+	return plan_star_case(q, "DOUBLE", plan_star_node(q, REL_EXPR_AND, NULL, "BOOLEAN", finite),
+	                      sum, rel_new_operator(q, "+", low, high));
 }
 
 const struct rel_expr *plan_star_scaled_count(struct plan_star *x, const struct rel_expr *e,

@@ -4,11 +4,11 @@
  * CASE WHEN quarter = 1 THEN sum(amount) * rate END, which is then summed again. */
 #include <math.h>
 
+#include "engine/common/types/types.h"
 #include "engine/planner/star/star_factor.h"
 #include "engine/planner/star/star_trim.h"
 #include "lib/data/json.h"
 
-enum { WIDEST = 38 };
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
 enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE, WIDE_SUM };
@@ -25,6 +25,7 @@ struct call {
 struct split {
 	struct plan_star *x;
 	enum function function;
+	const char *type; /* The type of the function's result. */
 	bool has_factor;
 	/* True if the sum may exceed 64 bits despite has_factor, since every row's overflow is detected. */
 	bool may_be_wide;
@@ -44,8 +45,7 @@ static const char *result_type(struct rel_query *q, enum function function, cons
 		return plan_star_is_exact(&type)      ? "HUGEINT"
 		       : plan_star_is_real(type.type) ? "DOUBLE"
 		                                      : NULL;
-	autofree char *name = xasprintf("DECIMAL(%d,%d)", WIDEST, type.scale);
-	return rel_strndup(q, name, strlen(name));
+	return plan_star_decimal(q, TYPES_DECIMAL_MAX, type.scale);
 }
 
 /* json is stolen. */
@@ -69,10 +69,7 @@ static const struct rel_expr *rows(struct plan_star *x)
 
 static const struct rel_expr *conjunction(struct rel_query *q, struct rel_exprs all)
 {
-	return all.n == 1 ? all.v[0]
-	                  : rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_AND,
-	                                                       .type = "BOOLEAN",
-	                                                       .args = all });
+	return all.n == 1 ? all.v[0] : plan_star_node(q, REL_EXPR_AND, NULL, "BOOLEAN", all);
 }
 
 /* Periods are compared once for each date, however many columns a pivot has. */
@@ -96,10 +93,7 @@ static struct rel_exprs conjuncts(struct plan_star *x, const struct rel_expr *wh
 
 static const struct rel_expr *case_of(struct rel_query *q, const char *type, struct rel_exprs args)
 {
-	return args.n == 1 ? args.v[0]
-	                   : rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_CASE,
-	                                                        .type = type,
-	                                                        .args = args });
+	return args.n == 1 ? args.v[0] : plan_star_node(q, REL_EXPR_CASE, NULL, type, args);
 }
 
 /* The CASE without its first `skipped` arguments. */
@@ -141,9 +135,14 @@ static struct rel_exprs merge_branches(struct plan_star *x, const struct rel_exp
 	return branches;
 }
 
-/* NULL: its first condition is one for each row. */
-static const struct rel_expr *split_case(struct split s, const struct rel_expr *e, const char *type)
+/* Splits each branch of a CASE, unless its first condition is one for each row. */
+static const struct rel_expr *split_case(struct split s, const struct rel_expr *e)
 {
+	/* A mapping of keys to numbers is one attribute, however many branches it has. */
+	const bool is_mapping = e->args.n > 2 * (size_t)FEW_BRANCHES + 1 &&
+	                        plan_star_is_factor(s.x, e) && plan_star_lookup_of(s.x, &e->uses);
+	if (e->kind != REL_EXPR_CASE || is_mapping)
+		return NULL;
 	struct rel_query *q = s.x->q;
 	struct rel_exprs out = { 0 };
 	size_t n = 0;
@@ -170,7 +169,7 @@ static const struct rel_expr *split_case(struct split s, const struct rel_expr *
 	for (size_t i = 1; i < out.n; i += 2)
 		out.v[i] = split(s, out.v[i]);
 	rel_exprs_push(q, &out, split(s, rest_of(q, e, n)));
-	return case_of(q, type, out);
+	return case_of(q, s.type, out);
 }
 
 /* Returns the value of e in the row with the least or greatest value before its factors.
@@ -213,17 +212,17 @@ static const struct rel_expr *split_product(struct split s, const struct rel_exp
 }
 
 /* Of a value that all rows of a result row share. */
-static const struct rel_expr *repeated(struct split s, const struct rel_expr *e, const char *type)
+static const struct rel_expr *repeated(struct split s, const struct rel_expr *e)
 {
 	struct rel_query *q = s.x->q;
 	if (s.function == COUNT && e->kind == REL_EXPR_CONSTANT)
 		return rows(s.x);
 	if (s.function == COUNT) {
 		e = plan_star_lift(s.x, plan_star_not_null(q, e));
-		return plan_star_case(q, type, e, rows(s.x), NULL);
+		return plan_star_case(q, s.type, e, rows(s.x), NULL);
 	}
 	s.x->assumes_rows = true;
-	e = rel_new_cast(q, plan_star_lift(s.x, e), type, 0);
+	e = rel_new_cast(q, plan_star_lift(s.x, e), s.type, 0);
 	return s.function == SUM ? rel_new_operator(q, "*", e, rows(s.x)) : e;
 }
 
@@ -236,11 +235,10 @@ const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, co
 	return measure(x, type, json);
 }
 
-static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e,
-                                          const char *type)
+static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e)
 {
-	return s.function == SUM ? plan_star_sum(s.x, e, type, s.has_factor && !s.may_be_wide)
-	                         : plan_star_measure(s.x, functions[s.function], type, e, NULL);
+	return s.function == SUM ? plan_star_sum(s.x, e, s.type, s.has_factor && !s.may_be_wide)
+	                         : plan_star_measure(s.x, functions[s.function], s.type, e, NULL);
 }
 
 static bool has_small_limit(const struct rel *sort)
@@ -248,79 +246,120 @@ static bool has_small_limit(const struct rel *sort)
 	return sort && sort->limit > 0 && sort->offset <= PREAGG_TOP_MAX - sort->limit;
 }
 
+static const struct rel_expr *measure_without_keys(struct split s, const struct rel_expr *e)
+{
+	const bool fits = s.x->keeps_groups && e->uses.n && plan_star_computes_with_lookups(s.x, e);
+	return fits ? row_measure(s, e) : NULL;
+}
+
+static const struct rel_expr *trimmed_sum(struct split s, const struct rel_expr *e)
+{
+	return plan_star_trimmed_sum(s.x, e, s.type, s.has_factor, has_small_limit(s.x->sort));
+}
+
+static const struct rel_expr *measure_of_facts(struct split s, const struct rel_expr *e)
+{
+	const struct rel_expr *narrowed = s.function == COUNT ? plan_star_narrowed(s.x, e) : NULL;
+	if (narrowed)
+		return row_measure(s, narrowed);
+	if (s.function == COUNT && e->kind == REL_EXPR_COLUMN && plan_star_is_fact(s.x, e->column))
+		return row_measure(s, e);
+	return e->uses.n && plan_star_computes(s.x, e) ? row_measure(s, e) : NULL;
+}
+
+static const struct rel_expr *split_scaled(struct split s, const struct rel_expr *e)
+{
+	const struct rel_expr *value = s.has_factor ? NULL : plan_star_scaled_value(s.x, e);
+	if (!value)
+		return NULL;
+	return s.function == SUM ? plan_star_scaled_sum(s.x, e, totals_of(s, value, true))
+	                         : plan_star_scaled_count(s.x, e, split(s, value));
+}
+
+static const struct rel_expr *split_widening(struct split s, const struct rel_expr *e)
+{
+	const bool widens = !s.has_factor && plan_star_is_widening(e);
+	return widens && !plan_star_is_factor(s.x, e) ? split(s, e->args.v[0]) : NULL;
+}
+
+/* As an attribute, a number of the facts would multiply the slots. */
+static const struct rel_expr *measure_with_lookups(struct split s, const struct rel_expr *e)
+{
+	const bool varies = !plan_star_is_factor(s.x, e) || plan_star_has_many_values(s.x, e);
+	return varies && plan_star_computes_with_lookups(s.x, e) ? row_measure(s, e) : NULL;
+}
+
+/* The first rule that returns an expression decides. The last one always does. */
+static const struct rule {
+	const struct rel_expr *(*apply)(struct split s, const struct rel_expr *e);
+	enum function last; /* The rule serves the functions from SUM to this one. */
+	bool needs_cast, only_in_long_case;
+} rules[] = {
+	{ measure_without_keys, .last = MAX },
+	{ split_case, .last = MAX },
+	{ split_product, .last = SUM, .needs_cast = true, .only_in_long_case = true },
+	{ trimmed_sum, .last = SUM },
+	{ measure_of_facts, .last = MAX },
+	{ split_scaled, .last = COUNT },
+	{ split_product, .last = SUM, .needs_cast = true },
+	{ split_widening, .last = SUM, .needs_cast = true },
+	{ measure_with_lookups, .last = MAX },
+	{ repeated, .last = MAX, .needs_cast = true },
+};
+
 /* The function over the rows behind one row of the scan's result. A count may be NULL for 0. */
 static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 {
-	struct plan_star *x = s.x;
-	const char *type = result_type(x->q, s.function, e->type);
-	const struct rel_expr *out = NULL;
-	if (!type || !e->type)
-		plan_star_decline(x, "%s() of this type is not supported", functions[s.function]);
-	plan_star_spend(x, 0);
-	if (x->failed || (e->kind == REL_EXPR_CONSTANT && !e->name))
-		return rel_new_constant(x->q, type, NULL);
-	if (x->keeps_groups && e->uses.n && plan_star_computes_with_lookups(x, e))
-		return row_measure(s, e, type);
-	/* A mapping of keys to numbers is one attribute, however many branches it has. */
-	bool is_mapping = e->args.n > 2 * (size_t)FEW_BRANCHES + 1 && plan_star_is_factor(x, e) &&
-	                  plan_star_lookup_of(x, &e->uses);
-	if (e->kind == REL_EXPR_CASE && !is_mapping && (out = split_case(s, e, type)))
-		return out;
-	bool counts_column = s.function == COUNT && e->kind == REL_EXPR_COLUMN &&
-	                     plan_star_is_fact(x, e->column);
-	if (s.in_long_case && s.function == SUM && *plan_star_operator(e) == '*' &&
-	    (out = split_product(s, e)))
-		return rel_new_cast(x->q, out, type, 0);
-	if (s.function == SUM &&
-	    (out = plan_star_trimmed_sum(x, e, type, s.has_factor, has_small_limit(x->sort))))
-		return out;
-	if (s.function == COUNT && (out = plan_star_narrowed(x, e)))
-		return row_measure(s, out, type);
-	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
-		return row_measure(s, e, type);
-	if (s.function <= COUNT && !s.has_factor && (out = plan_star_scaled_value(x, e)))
-		return s.function == SUM ? plan_star_scaled_sum(x, e, totals_of(s, out, true))
-		                         : plan_star_scaled_count(x, e, split(s, out));
-	if (s.function == SUM && *plan_star_operator(e) == '*')
-		out = split_product(s, e);
-	else if (s.function == SUM && plan_star_is_widening(e) && !s.has_factor &&
-	         !plan_star_is_factor(x, e))
-		out = split(s, e->args.v[0]);
-	/* As an attribute, a number of the facts would multiply the slots. */
-	if (!out && (!plan_star_is_factor(x, e) || plan_star_has_many_values(x, e)) &&
-	    plan_star_computes_with_lookups(x, e))
-		return row_measure(s, e, type);
-	out = out ? out : repeated(s, e, type);
-	return out->type && strcmp(out->type, type) == 0 ? out : rel_new_cast(x->q, out, type, 0);
+	s.type = result_type(s.x->q, s.function, e->type);
+	if (!s.type || !e->type)
+		plan_star_decline(s.x, "%s() of this type is not supported", functions[s.function]);
+	plan_star_spend(s.x, 0);
+	if (s.x->failed || plan_star_is_null(e))
+		return rel_new_constant(s.x->q, s.type, NULL);
+	for (const struct rule *r = rules;; r++) {
+		const bool serves =
+			s.function <= r->last && (s.in_long_case || !r->only_in_long_case);
+		const struct rel_expr *out = serves ? r->apply(s, e) : NULL;
+		if (out && r->needs_cast && !str_eqs(str_of(out->type), s.type))
+			return rel_new_cast(s.x->q, out, s.type, 0);
+		if (out)
+			return out;
+	}
 }
 
 /* ---- calls ---- */
+
+static enum function function_of(struct plan_star *x, const struct rel_expr *call, size_t values)
+{
+	if (plan_star_is_variance(x, call))
+		return VARIANCE;
+	if (plan_star_is_composite(x, call))
+		return COMPOSITE;
+	if (plan_star_is_wide_sum(x, call))
+		return WIDE_SUM;
+	if (call->flags || values > 1 || (values && call->args.v[0]->kind >= REL_EXPR_TUPLE))
+		return OTHER;
+	enum function function = SUM;
+	while (function < OTHER && strcmp(call->name, functions[function]) != 0)
+		function++;
+	return function;
+}
 
 static struct call read_call(struct plan_star *x, const struct rel_agg *a)
 {
 	const struct rel_expr *all = plan_star_expand(x, a->call);
 	struct call c = { .node = all->kind == REL_EXPR_CAST ? all->args.v[0] : all };
-	const struct rel_exprs *args = &c.node->args;
 	if (c.node->kind != REL_EXPR_AGGREGATE)
 		plan_star_decline(x, "an aggregate is not supported");
-	bool filtered = args->n && args->v[args->n - 1]->kind == REL_EXPR_FILTER;
-	size_t n = args->n - filtered;
-	while (!x->failed && c.function < OTHER && strcmp(c.node->name, functions[c.function]) != 0)
-		c.function++;
-	if (x->failed || c.node->flags || n > 1 || (n && args->v[0]->kind >= REL_EXPR_TUPLE))
-		c.function = OTHER;
-	c.arg = n ? args->v[0] : rel_new_constant(x->q, "INTEGER", "1");
-	if (filtered && c.function != OTHER)
-		c.arg = plan_star_case(x->q, c.arg->type, args->v[n]->args.v[0], c.arg, NULL);
-	c.type = all != c.node         ? all->type
-	         : c.function == OTHER ? NULL
-	                               : result_type(x->q, c.function, c.arg->type);
-	if (!x->failed && plan_star_is_variance(x, c.node))
-		c.function = VARIANCE;
-	else if (!x->failed && plan_star_is_composite(x, c.node))
-		c.function = COMPOSITE;
-	else if (!x->failed && plan_star_is_wide_sum(x, c.node))
-		c.function = WIDE_SUM;
+	const struct rel_expr *filter = plan_star_filter_of(c.node);
+	const size_t values = c.node->args.n - (filter != NULL);
+	c.function = x->failed ? OTHER : function_of(x, c.node, values);
+	c.arg = values ? c.node->args.v[0] : plan_star_integer(x->q, 1);
+	if (c.function < OTHER) {
+		c.arg = plan_star_only(x->q, filter, c.arg);
+		c.type = result_type(x->q, c.function, c.arg->type);
+	}
+	c.type = all != c.node ? all->type : c.type;
 	return c;
 }
 
@@ -338,10 +377,9 @@ static bool ignores_duplicates(const struct rel_expr *call)
 /* The condition of CASE WHEN … THEN value END; else NULL. */
 static const struct rel_expr *guard_of(const struct rel_expr *e)
 {
-	return e->kind == REL_EXPR_CASE && e->args.n == 3 &&
-	                       e->args.v[2]->kind == REL_EXPR_CONSTANT && !e->args.v[2]->name
-	               ? e->args.v[0]
-	               : NULL;
+	const bool guards =
+		e->kind == REL_EXPR_CASE && e->args.n == 3 && plan_star_is_null(e->args.v[2]);
+	return guards ? e->args.v[0] : NULL;
 }
 
 static bool counts_values(struct plan_star *x, const struct call *c)
@@ -372,8 +410,7 @@ static bool is_complete(const struct plan_star *x, const struct rel *agg)
 		complete &= n->op == REL_PROJECT;
 	for (size_t i = 0; i < agg->n_groups; i++) {
 		enum xchg_type type = plan_star_type(x->q->columns[agg->groups[i].from].type).type;
-		complete &= type != XCHG_FLOAT && type != XCHG_DOUBLE &&
-		            agg->groups[i].col == agg->groups[i].from;
+		complete &= !plan_star_is_real(type) && agg->groups[i].col == agg->groups[i].from;
 		rel_cols_push(&groups, agg->groups[i].from);
 	}
 	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
@@ -430,11 +467,41 @@ static bool has_many_groups(const struct plan_star *x, const struct rel *agg)
 
 static void split_variance(struct plan_star *x, struct call *c)
 {
-	const struct split sum = { .x = x, .function = SUM, .has_factor = true };
 	const struct rel_expr *value = c->arg->args.v[0], *square = plan_star_square(x->q, value);
-	c->count = row_measure((struct split){ .x = x, .function = COUNT }, value, "BIGINT");
-	c->partial = row_measure(sum, value, result_type(x->q, SUM, value->type));
-	c->squares = row_measure(sum, square, square->type);
+	c->count = plan_star_measure(x, "count", "BIGINT", value, NULL);
+	c->partial = plan_star_sum(x, value, result_type(x->q, SUM, value->type), true);
+	c->squares = plan_star_sum(x, square, square->type, true);
+}
+
+static void add_measures(struct plan_star *x, struct call *c)
+{
+	if (c->function == AVG) {
+		c->count = split((struct split){ .x = x, .function = COUNT }, c->arg);
+		c->partial = split((struct split){ .x = x, .function = SUM }, c->arg);
+	} else if (c->function < AVG) {
+		c->partial = split((struct split){ .x = x, .function = c->function }, c->arg);
+	} else if (c->function == VARIANCE) {
+		split_variance(x, c);
+	} else if (c->function == COMPOSITE) {
+		plan_star_composite_parts(x, c->node, c->parts);
+	} else if (c->function == WIDE_SUM) {
+		c->partial = plan_star_wide_sum(x, c->node);
+	}
+}
+
+/* In complete groups, the scan counts distinct values. Otherwise the call itself reads the scan's result. */
+static void place_other_call(struct plan_star *x, struct call *c, bool complete)
+{
+	if (complete) {
+		c->function = COUNT;
+		c->type = c->type ? c->type : "BIGINT";
+		c->partial = distinct_count(x, c->arg);
+		return;
+	}
+	if (!ignores_duplicates(c->node))
+		plan_star_decline(x, "the aggregate %s() is not supported", c->node->name);
+	for (size_t i = 0; i < c->node->uses.n; i++)
+		plan_star_need(x, c->node->uses.v[i]);
 }
 
 /* Returns whether each group is one row of the scan's result. */
@@ -448,34 +515,12 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 		counted &= c->function != OTHER || (!x->failed && counts_values(x, c));
 	}
 	x->keeps_groups &= counted && is_complete(x, agg);
-	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
-		if (c->function == AVG)
-			c->count = split((struct split){ .x = x, .function = COUNT }, c->arg);
-		if (c->function == VARIANCE)
-			split_variance(x, c);
-		else if (c->function == COMPOSITE)
-			plan_star_composite_parts(x, c->node, c->parts);
-		else if (c->function == WIDE_SUM)
-			c->partial = plan_star_wide_sum(x, c->node);
-		else if (c->function != OTHER)
-			c->partial = split((struct split){ .x = x,
-			                                   .function = c->function == AVG
-			                                                       ? SUM
-			                                                       : c->function },
-			                   c->arg);
-	}
-	bool complete = counted && is_complete(x, agg);
-	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
-		if (c->function == OTHER && complete) {
-			c->function = COUNT;
-			c->type = c->type ? c->type : "BIGINT";
-			c->partial = distinct_count(x, c->arg);
-		}
-		if (c->function == OTHER && !ignores_duplicates(c->node))
-			plan_star_decline(x, "the aggregate %s() is not supported", c->node->name);
-		for (size_t i = 0; c->function == OTHER && i < c->node->uses.n; i++)
-			plan_star_need(x, c->node->uses.v[i]);
-	}
+	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++)
+		add_measures(x, c);
+	const bool complete = counted && is_complete(x, agg);
+	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++)
+		if (c->function == OTHER)
+			place_other_call(x, c, complete);
 	return complete;
 }
 

@@ -74,8 +74,7 @@ static bool is_never_zero(const struct rel_expr *e)
 		return is_constant(e, false);
 	const struct rel_expr *when = e->args.v[0], *then = e->args.v[1];
 	return when->compare == REL_EQUAL && is_constant(when->args.v[1], true) &&
-	       rel_expr_same(when->args.v[0], e->args.v[2]) && then->kind == REL_EXPR_CONSTANT &&
-	       !then->name;
+	       rel_expr_same(when->args.v[0], e->args.v[2]) && plan_star_is_null(then);
 }
 
 static bool is_division(const struct rel_expr *e, const struct xchg_column *type)
@@ -86,15 +85,21 @@ static bool is_division(const struct rel_expr *e, const struct xchg_column *type
 	                           is_never_zero(e->args.v[1])));
 }
 
+int64_t plan_star_places(const struct rel_expr *e)
+{
+	int64_t places = 0;
+	bool known = e->args.n == 1 || (e->args.v[1]->kind == REL_EXPR_CONSTANT &&
+	                                str_to_i64(str_of(e->args.v[1]->name), &places) == 0);
+	return known ? places : -1;
+}
+
 /* Also round() to the scale of its result. */
 static bool is_conversion(const struct rel_expr *e, const struct xchg_column *type)
 {
-	int64_t places = 0;
-	if (!plan_star_is_named(e, "roost_exact_round") || type->type != XCHG_DECIMAL)
-		return e->kind == REL_EXPR_CAST ||
-		       (plan_star_is_named(e, "roost_exact_fit") && type->type == XCHG_DECIMAL);
-	return e->args.v[1]->kind == REL_EXPR_CONSTANT &&
-	       str_to_i64(str_of(e->args.v[1]->name), &places) == 0 && places == type->scale;
+	if (type->type == XCHG_DECIMAL && plan_star_is_named(e, "roost_exact_round"))
+		return plan_star_places(e) == type->scale;
+	return e->kind == REL_EXPR_CAST ||
+	       (type->type == XCHG_DECIMAL && plan_star_is_named(e, "roost_exact_fit"));
 }
 
 /* The step that rounds to an integer as e does; NULL if e does not. */
@@ -132,13 +137,31 @@ static bool can_cast(const struct rel_expr *e, const struct xchg_column *to)
 	return is_number(to) && (plan_star_is_exact(&from) || from.type == XCHG_BOOLEAN);
 }
 
-/* Of round(); -1 unless they are a small constant. */
-static int64_t places_of(const struct rel_expr *e)
+/* The scan's arithmetic is either exact or floating-point throughout. */
+static bool has_uniform_numbers(const struct rel_expr *e, const struct xchg_column *type)
 {
-	int64_t places = 0;
-	bool known = e->args.n == 1 || (e->args.v[1]->kind == REL_EXPR_CONSTANT &&
-	                                str_to_i64(str_of(e->args.v[1]->name), &places) == 0);
-	return known && places <= PLACES_MAX ? places : -1;
+	for (size_t i = 0; i < e->args.n; i++) {
+		const struct xchg_column from = plan_star_type(e->args.v[i]->type);
+		if (!is_number(type) || !is_number(&from) ||
+		    plan_star_is_exact(type) != plan_star_is_exact(&from))
+			return false;
+	}
+	return true;
+}
+
+static const char *operation_of(const struct rel_expr *e, const struct xchg_column *type)
+{
+	if (is_division(e, type))
+		return "/";
+	if (e->args.n == 2 && plan_star_is_exact(type) && type->type != XCHG_DECIMAL &&
+	    is_never_zero(e->args.v[1]) &&
+	    (plan_star_is_named(e, "//") || plan_star_is_named(e, "%")))
+		return e->name;
+	if (rounding_of(e))
+		return rounding_of(e);
+	if (e->args.n == 1 && plan_star_is_named(e, "abs"))
+		return "abs";
+	return e->args.n == 1 && plan_star_is_named(e, "-") ? "negate" : plan_star_operator(e);
 }
 
 /* The step for a call, a cast or an operator; "" if there is none. */
@@ -151,25 +174,10 @@ static const char *arithmetic_of(const struct rel_expr *e)
 		return "summand";
 	if (is_conversion(e, &type))
 		return can_cast(e->args.v[0], &type) ? "cast" : "";
-	if (plan_star_is_named(e, "round"))
-		return plan_star_is_real(type.type) && places_of(e) >= 0 ? "round" : "";
-	for (size_t i = 0; i < e->args.n; i++) {
-		const struct xchg_column from = plan_star_type(e->args.v[i]->type);
-		if (!is_number(&type) || !is_number(&from) ||
-		    plan_star_is_exact(&type) != plan_star_is_exact(&from))
-			return "";
-	}
-	if (is_division(e, &type))
-		return "/";
-	if (e->args.n == 2 && plan_star_is_exact(&type) && type.type != XCHG_DECIMAL &&
-	    is_never_zero(e->args.v[1]) &&
-	    (plan_star_is_named(e, "//") || plan_star_is_named(e, "%")))
-		return e->name;
-	if (rounding_of(e))
-		return rounding_of(e);
-	if (e->args.n == 1 && plan_star_is_named(e, "abs"))
-		return "abs";
-	return e->args.n == 1 && plan_star_is_named(e, "-") ? "negate" : plan_star_operator(e);
+	if (!plan_star_is_named(e, "round"))
+		return has_uniform_numbers(e, &type) ? operation_of(e, &type) : "";
+	const int64_t places = plan_star_places(e);
+	return plan_star_is_real(type.type) && places >= 0 && places <= PLACES_MAX ? "round" : "";
 }
 
 bool plan_star_is_bin(const struct rel_expr *e)
@@ -395,7 +403,7 @@ static size_t arithmetic(struct plan_star *x, const struct rel_expr *e)
 	if (rounds || strcmp(op, "cast") == 0 || rounding_of(e) || (e->args.n == 1 && !folds)) {
 		json_t *json = step_of(op, e->type, &step, 1);
 		if (rounds)
-			json_object_set_new(json, "places", json_integer(places_of(e)));
+			json_object_set_new(json, "places", json_integer(plan_star_places(e)));
 		step = add(x, json);
 	} else {
 		/* A division's third argument concerns overflows, which the scan rules out. */

@@ -321,10 +321,7 @@ static const struct rel_expr *by_period(struct plan_star *x, const struct rel_ex
 	const struct rel_expr *regular = rel_new_list(q, REL_EXPR_AND, checks);
 	const struct rel_expr *error = rel_new_call(
 		q, "error", REL_ARGS(rel_new_constant(q, "VARCHAR", "an irregular time zone")));
-	const struct rel_expr *checked =
-		rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_CASE,
-	                                           .type = key->type,
-	                                           .args = REL_ARGS(regular, key, error) });
+	const struct rel_expr *checked = plan_star_case(q, key->type, regular, key, error);
 	const struct plan_star_key *k =
 		key->column == col ? NULL : plan_star_lookup_of(x, &checked->uses);
 	return k ? replaced(q, e, col, rel_new_column(q, plan_star_lookup(x, k, checked))) : e;

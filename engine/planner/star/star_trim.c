@@ -36,9 +36,7 @@ static int zeros_of(const struct rel_expr *e)
 
 static bool rounds_to_its_scale(const struct rel_expr *e, const char *name)
 {
-	int64_t places = 0;
-	return plan_star_is_named(e, name) && e->args.v[1]->kind == REL_EXPR_CONSTANT &&
-	       str_to_i64(str_of(e->args.v[1]->name), &places) == 0 && places == scale_of(e);
+	return plan_star_is_named(e, name) && plan_star_places(e) == scale_of(e);
 }
 
 /* node takes the place of e, with that scale. */
@@ -49,8 +47,7 @@ static const struct rel_expr *replaced(struct rel_query *q, const struct rel_exp
 		  precision = MIN(plan_star_type(e->type).precision - dropped, TYPES_DECIMAL_MAX);
 	if (dropped < 0 || (dropped > POWER_MAX && !is_wide(e)) || precision < MAX(scale, 1))
 		return e;
-	autofree char *type = xasprintf("DECIMAL(%d,%d)", precision, scale);
-	node.type = rel_strndup(q, type, strlen(type));
+	node.type = plan_star_decimal(q, precision, scale);
 	return rel_expr_new(q, node);
 }
 
@@ -111,10 +108,7 @@ const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr 
 {
 	const bool wide = !has_factor && plan_star_type(type).type == XCHG_DECIMAL;
 	if (has_factor && plan_star_type(type).type == XCHG_DOUBLE)
-		e = rel_expr_new(x->q, (struct rel_expr){ .kind = REL_EXPR_CALL,
-		                                          .name = PLAN_STAR_SUMMAND,
-		                                          .type = type,
-		                                          .args = REL_ARGS(e) });
+		e = plan_star_node(x->q, REL_EXPR_CALL, PLAN_STAR_SUMMAND, type, REL_ARGS(e));
 	return plan_star_measure(x, "sum", type, e, wide ? json_pack("{s:b}", "wide", 1) : NULL);
 }
 
@@ -130,9 +124,8 @@ static const struct rel_expr *padded_sum(struct plan_star *x, const struct rel_e
                                          int precision, int scale)
 {
 	struct rel_query *q = x->q;
-	autofree char *own = xasprintf("DECIMAL(38,%d)", scale_of(value));
-	const struct rel_expr *sum =
-		plan_star_sum(x, value, rel_strndup(q, own, strlen(own)), false);
+	const char *own = plan_star_decimal(q, TYPES_DECIMAL_MAX, scale_of(value));
+	const struct rel_expr *sum = plan_star_sum(x, value, own, false);
 	/* Unlike a cast, the kernel fails with an overflow, after which the statement runs again. */
 	return rel_new_call(q, "roost_exact_round",
 	                    REL_ARGS(sum, plan_star_integer(q, scale),

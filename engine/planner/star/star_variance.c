@@ -36,13 +36,9 @@ bool plan_star_is_variance(struct plan_star *x, const struct rel_expr *call)
 const struct rel_expr *plan_star_square(struct rel_query *q, const struct rel_expr *e)
 {
 	const struct xchg_column type = plan_star_type(e->type);
-	autofree char *name = type.type == XCHG_DECIMAL
-	                              ? xasprintf("DECIMAL(38,%d)", 2 * type.scale)
-	                              : xstrdup("HUGEINT");
-	return rel_expr_new(q, (struct rel_expr){ .kind = REL_EXPR_OPERATOR,
-	                                          .name = "*",
-	                                          .type = rel_strndup(q, name, strlen(name)),
-	                                          .args = REL_ARGS(e, e) });
+	const char *name =
+		type.type == XCHG_DECIMAL ? plan_star_decimal(q, 38, 2 * type.scale) : "HUGEINT";
+	return plan_star_node(q, REL_EXPR_OPERATOR, "*", name, REL_ARGS(e, e));
 }
 
 const struct rel_expr *plan_star_variance(struct rel_query *q, const struct rel_expr *call,
