@@ -62,7 +62,7 @@ class Amazon(http.server.BaseHTTPRequestHandler):
     do_GET = do_PUT = do_POST = serve
 
 
-@pytest.fixture(scope="module", params=["instance", "pod identity", "web identity"])
+@pytest.fixture(scope="module", params=["instance", "pod identity", "web identity", "profile"])
 def lake(request):
     amazon = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Amazon)
     amazon.url, amazon.bearer = f"http://127.0.0.1:{amazon.server_port}", "first"
@@ -71,6 +71,7 @@ def lake(request):
     (e.folder / "jwt").write_text("of+the/pod\n")
     e.environment = ["-i", f"AWS_ENDPOINT_URL_STS={amazon.url}", f"AWS_EC2_METADATA_SERVICE_ENDPOINT={amazon.url}/", *{
         "instance": [],
+        "profile": ["AWS_PROFILE=finance", f"AWS_CONFIG_FILE={e.folder}/profiles", NO_METADATA_SERVICE],
         "pod identity": [NO_METADATA_SERVICE, f"AWS_CONTAINER_CREDENTIALS_FULL_URI={amazon.url}/pod",
                          f"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE={e.folder}/jwt"],
         "web identity": [NO_METADATA_SERVICE, f"AWS_WEB_IDENTITY_TOKEN_FILE={e.folder}/jwt", f"AWS_ROLE_ARN={ROLE}"]}[request.param]]
@@ -79,6 +80,10 @@ def lake(request):
     with amazon, e:
         keys = e.aws("sts", e.endpoint).assume_role(RoleArn=ROLE, RoleSessionName="test")["Credentials"]
         amazon.keys = keys | {"Token": keys["SessionToken"], "Expiration": f"{keys['Expiration']:%FT%TZ}"}
+        (e.folder / "profiles").write_text(
+            f"[profile finance]\nrole_arn = {ROLE}\nexternal_id = agreed\nsource_profile = base\n"
+            f"[profile base]\naws_access_key_id = {keys['AccessKeyId']}\naws_secret_access_key = {keys['SecretAccessKey']}\n"
+            f"aws_session_token = {keys['SessionToken']}\n")
         threading.Thread(target=amazon.serve_forever, daemon=True).start()
         e.put("w/d/t/0.parquet", parquet({"k": [7]}))
         yield e

@@ -1,7 +1,14 @@
 #include "engine/common/conf/aws.h"
 
+#include <errno.h>
+#include <pthread.h>
+#include <string.h>
+
+#include "lib/base/fd.h"
 #include "lib/base/mem.h"
-#include "lib/base/str.h"
+#include "lib/data/json.h"
+
+enum { PROFILES_MAX = 4 * 1024 * 1024 };
 
 const char *conf_aws_env(const char *name, const char *absent)
 {
@@ -9,9 +16,84 @@ const char *conf_aws_env(const char *name, const char *absent)
 	return value && *value ? value : absent;
 }
 
+void conf_aws_read_section(struct str text, const char *section, json_t **profile)
+{
+	struct str line, head;
+	bool inside = false;
+	size_t key_indent = SIZE_MAX;
+	while (str_split(&text, '\n', &line)) {
+		struct str rest = str_trim(line);
+		if (!rest.len || *rest.p == '#' || *rest.p == ';')
+			continue;
+		const size_t indent = (size_t)(rest.p - line.p);
+		if (*rest.p == '[') {
+			(void)str_split(&rest, ']', &head);
+			inside = str_eqs(str_trim((struct str){ head.p + 1, head.len - 1 }),
+			                 section);
+			key_indent = SIZE_MAX;
+			if (inside && !*profile)
+				*profile = json_object();
+			continue;
+		}
+		/* Deeper lines are the nested settings of one service. */
+		if (!inside || indent > key_indent || !str_split(&rest, '=', &head) || !rest.p)
+			continue;
+		key_indent = indent;
+		autofree char *key = str_dup(str_trim(head));
+		rest = str_trim(rest);
+		(void)json_object_set_new(*profile, key, json_stringn(rest.p, rest.len));
+	}
+}
+
+static int read_file(const char *variable, const char *name, const char *section, json_t **profile,
+                     struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(PROFILES_MAX);
+	const char *home = conf_aws_env("HOME", NULL);
+	autofree char *usual = home ? xasprintf("%s/.aws/%s", home, name) : NULL;
+	const char *path = conf_aws_env(variable, usual);
+	int rc = path ? fd_read_file(path, &text, err) : 0;
+	/* A container's user may have a HOME that it cannot read. */
+	if (rc == -ENOENT || rc == -ENOTDIR ||
+	    (rc == -EACCES && !conf_aws_env("AWS_PROFILE", NULL)))
+		return 0;
+	if (rc == 0)
+		conf_aws_read_section(buf_str(&text), section, profile);
+	if (text.p)
+		explicit_bzero(text.p, text.len);
+	return rc;
+}
+
+int conf_aws_profile(const char *name, json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *profile = NULL;
+	autofree char *section = xasprintf("profile %s", name);
+	int rc = read_file("AWS_CONFIG_FILE", "config", section, &profile, err);
+	if (rc == 0 && strcmp(name, "default") == 0)
+		rc = read_file("AWS_CONFIG_FILE", "config", name, &profile, err);
+	if (rc == 0)
+		rc = read_file("AWS_SHARED_CREDENTIALS_FILE", "credentials", name, &profile, err);
+	if (rc == 0)
+		*ret = TAKE_PTR(profile);
+	return rc;
+}
+
+static char default_region[64] = "us-east-1";
+
+static void read_default_region(void)
+{
+	_cleanup_json_ json_t *profile = NULL;
+	struct err err = ERR_INIT;
+	const char *name = conf_aws_env("AWS_PROFILE", NULL);
+	if (name && conf_aws_profile(name, &profile, &err) == 0 && *data_text(profile, "region"))
+		data_get_copy(profile, "region", default_region, sizeof(default_region));
+}
+
 const char *conf_aws_region(void)
 {
-	return conf_aws_env("AWS_REGION", conf_aws_env("AWS_DEFAULT_REGION", "us-east-1"));
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	pthread_once(&once, read_default_region);
+	return conf_aws_env("AWS_REGION", conf_aws_env("AWS_DEFAULT_REGION", default_region));
 }
 
 char *conf_aws_endpoint(const char *service, const char *region)

@@ -1,6 +1,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/common/conf/aws.h"
 #include "engine/common/conf/conf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -10,6 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	_cleanup_(conf_freep) struct conf *c = NULL;
 	struct err err = ERR_INIT;
 	struct str text = { size ? (const char *)data : "", size };
+	json_t *profile = NULL;
+	conf_aws_read_section(text, "default", &profile);
+	json_decref(profile);
 	if (conf_parse(text, "fuzz", &c, &err) < 0)
 		return 0;
 	int64_t port = 0;

@@ -194,6 +194,66 @@ static int from_keys(struct ask *a)
 	return rc;
 }
 
+static json_t *keys_of_profile(const json_t *profile, const char *region)
+{
+	return json_pack("{s:s, s:s, s:s, s:s}", "access_key",
+	                 data_text(profile, "aws_access_key_id"), "secret_key",
+	                 data_text(profile, "aws_secret_access_key"), "session_token",
+	                 data_text(profile, "aws_session_token"), "region", region);
+}
+
+static int from_profile_role(struct ask *a, const char *name, const json_t *profile)
+{
+	_cleanup_json_ json_t *source = NULL;
+	if (conf_aws_profile(data_text(profile, "source_profile"), &source, a->err) < 0)
+		return err_set(a->err, -EACCES, "AWS profile '%s': %s", name, a->err->msg);
+	if (!*data_text(source, "aws_access_key_id") || data_get(profile, "mfa_serial"))
+		return err_set(
+			a->err, -EACCES,
+			"AWS profile '%s': role_arn requires a source_profile with access keys, "
+			"and no mfa_serial",
+			name);
+	/* The statement's STS endpoint is not used for the profile's role. */
+	_cleanup_json_ json_t *caller = keys_of_profile(source, data_text(a->identity, "region"));
+	struct ask role = { caller, a->renewing, HTTP_REPLY_INIT, a->keys, a->err };
+	int rc = from_sts(&role, "AssumeRole", data_text(profile, "role_arn"), "ExternalId",
+	                  str_of(data_text(profile, "external_id")), caller);
+	http_reply_free(&role.reply);
+	return rc;
+}
+
+/* A profile that cannot be used is an error, because the next source would be another identity. */
+enum { NO_PROFILE_KEYS = 1 };
+static int from_profile(struct ask *a)
+{
+	static const char *const unsupported[] = { "sso_session", "sso_start_url", "login_session",
+		                                   "credential_process" };
+	const char *name = conf_aws_env("AWS_PROFILE", "default");
+	_cleanup_json_ json_t *profile = NULL;
+	if (conf_aws_profile(name, &profile, a->err) < 0)
+		return err_set(a->err, -EACCES, "AWS profile '%s': %s", name, a->err->msg);
+	if (!profile && strcmp(name, "default") != 0)
+		return err_set(a->err, -EACCES,
+		               "AWS_PROFILE names '%s', which is in neither ~/.aws/credentials nor "
+		               "~/.aws/config",
+		               name);
+	if (data_get(profile, "role_arn"))
+		return from_profile_role(a, name, profile);
+	/* Without a known end the keys are read again after five minutes, so they can rotate. */
+	if (data_get(profile, "aws_access_key_id"))
+		return set_keys(a, data_text(profile, "aws_access_key_id"),
+		                data_text(profile, "aws_secret_access_key"),
+		                data_text(profile, "aws_session_token"), "");
+	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++)
+		if (data_get(profile, unsupported[i]))
+			return err_set(
+				a->err, -EACCES,
+				"AWS profile '%s' uses %s, which is not supported; set the "
+				"variables from `aws configure export-credentials --format env`",
+				name, unsupported[i]);
+	return NO_PROFILE_KEYS;
+}
+
 static int from_source(struct ask *a)
 {
 	const json_t *is = a->identity;
@@ -210,6 +270,9 @@ static int from_source(struct ask *a)
 	if (data_is(is, "source", "web_identity") ||
 	    (chain && conf_aws_env("AWS_WEB_IDENTITY_TOKEN_FILE", NULL)))
 		return from_web_identity(a);
+	int rc = chain ? from_profile(a) : NO_PROFILE_KEYS;
+	if (rc != NO_PROFILE_KEYS)
+		return rc;
 	return chain && container ? from_container(a, container) : from_instance(a);
 }
 

@@ -2,7 +2,7 @@
  *
  * IDENTITY: {access_key, secret_key, session_token?} or {source:"default"|"web_identity"|"instance"}; with role_arn, external_id?
  * that role is assumed; region, sts_endpoint? select the STS. "default" is the SDKs' chain: keys in the environment, web identity, the
- * container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process fetches its own, so temporary
+ * profile, the container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process fetches its own, so temporary
  * keys never travel, and a long query gets new ones.
  * Vended keys add ends (ms since 1970), prefix, others:[IDENTITY…]? for other prefixes, and renew:{url, token?, oauth:{url, form}?,
  * signer:IDENTITY?, service, region, headers?}.
