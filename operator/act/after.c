@@ -78,6 +78,9 @@ void act_not_written(struct aftermath *a, const json_t *write, bool later)
 		autofree char *key = key_of(write);
 		json_object_set_new(a->objects, key, json_true());
 	}
+	/* A set waits for the copy of its configuration. */
+	if (data_get_str(write, "for"))
+		json_object_set_new(a->objects, data_get_str(write, "for"), json_true());
 	if (!later)
 		return;
 	a->later = true;

@@ -85,7 +85,7 @@ static int add_conf(struct worker *w, const char *key, const struct model_cluste
 		if (rc != 0)
 			return rc;
 		json_object_set_new(conf, MODEL_ROLE_NAME[i], json_string(text));
-		if (!*text && !observe_conf_exists(w->r->config.conf, m->ns, p->conf_map))
+		if (!*text && !observe_conf_has(w->r->config.conf, m->ns, p->conf_map, NULL))
 			act_note_missing_conf(world, (enum model_role)i, "ConfigMap", p->conf_map);
 	}
 	return act_add_mounted_conf(w, key, m, world, err);
@@ -190,6 +190,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	act_add_ungrown(rec, world);
 	act_add_handover(rec, world);
 	act_add_logs(w, rec, world);
+	act_add_unused_copies(w, rec, world);
 	int64_t again_ms = act_add_lost_nodes(w->kube, world);
 	if (again_ms)
 		observe_queue_add(w->r->config.queue, key, again_ms);

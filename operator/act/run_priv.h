@@ -29,8 +29,10 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	json_t *events; /* those told lately, by digest (events.c) */
 	/* They are separate, so that a busy autoscaler cannot crowd out a warning. */
 	struct event_budget scaling_events, other_events;
-	json_t *mounts; /* {role: digest of what its pods mount}, and when that was read (mounts.c) */
+	json_t *mounts; /* {Secret: {all: digest, keys: {key: digest}}}, and when that was read (mounts.c) */
 	int64_t mounts_at_ms;
+	size_t spare_copies; /* The copies that no pod or set named last time (config_copies.c) */
+	int64_t collect_due_ms;
 	bool says[OBSERVE_CONDITIONS], warehouse; /* as it counts in /metrics (tally.c) */
 	json_t *unkept; /* of the status, what the server does not keep (kept.c) */
 	int64_t unkept_at_ms;
@@ -85,7 +87,11 @@ void act_add_warehouse_pods(struct worker *w, const struct model_cluster *m, jso
 void act_keep_scaler_role(struct worker *w, const char *key, struct record *rec,
                           const struct model_cluster *m);
 
-/* Sets world.mounted_conf and world.conf_missing (mounted_conf.c). */
+/* The verb copy_secret, and world.unused_copies (config_copies.c). */
+int act_copy_secret(struct worker *w, struct record *rec, const struct kube_ref *ref,
+                    const json_t *write, struct err *err);
+void act_add_unused_copies(struct worker *w, struct record *rec, json_t *world);
+/* Sets world.mounted_conf, world.conf_file and world.conf_missing (mounted_conf.c). */
 int act_add_mounted_conf(struct worker *w, const char *key, const struct model_cluster *m,
                          json_t *world, struct err *err);
 void act_note_missing_conf(json_t *world, enum model_role role, const char *kind, const char *name);

@@ -61,6 +61,8 @@ int act_warehouse_world(struct worker *w, const char *key, struct record *rec, j
 	int rc = conf_text(w, key, &m->part[MODEL_FE], m->ns, "fe", conf, err);
 	if (rc == 0 && model_warehouse_decode(cr, m->cr, &own, NULL) == 0)
 		rc = conf_text(w, key, &own->part[MODEL_CN], own->ns, "cn", conf, err);
+	if (rc == 0 && own)
+		rc = act_add_mounted_conf(w, key, own, world, err);
 	if (rc != 0)
 		return rc;
 	if (own)

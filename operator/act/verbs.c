@@ -117,6 +117,8 @@ int act_verb(struct worker *w, struct record *rec, const struct kube_ref *ref, c
 	const char *verb = data_get_str(write, "verb");
 	if (strcmp(verb, "scale") == 0)
 		return scale(w, ref, write, err);
+	if (strcmp(verb, "copy_secret") == 0)
+		return act_copy_secret(w, rec, ref, write, err);
 	if (strcmp(verb, "fence") == 0)
 		return fence(w, ref, write, err);
 	if (strcmp(verb, "grow") == 0)

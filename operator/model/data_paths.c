@@ -127,10 +127,42 @@ static bool find_file(const struct model_part *p, const char *directory, const c
 /* The entrypoints prefer the file in CONFIGMAP_MOUNT_PATH, which configMapInfo sets unless the manifest does. */
 bool model_mounted_conf(const struct model_part *p, enum model_role role, struct model_file *ret)
 {
-	const char *file = role == MODEL_FE ? "fe.conf" : "be.conf";
+	static const char *const files[MODEL_ROLES] = { "fe.conf", "be.conf", "cn.conf" };
+	const char *file = files[role];
 	autofree char *preferred = variable(p, role, str_of("CONFIGMAP_MOUNT_PATH")),
 		      *own = xasprintf("%s/%s/conf", p->root, MODEL_ROLE_NAME[role]);
 	if (preferred && find_file(p, preferred, file, ret))
 		return true;
 	return !(p->conf_map && p->info_map) && find_file(p, own, file, ret);
+}
+
+bool model_conf_file(const struct model_part *p, enum model_role role, struct model_file *ret)
+{
+	if (model_mounted_conf(p, role, ret))
+		return true;
+	*ret = (struct model_file){ .name = p->conf_map, .key = p->conf_key };
+	return p->conf_map;
+}
+
+bool model_is_conf_map(const struct model_part *p, const struct model_file *file)
+{
+	return !file->secret && p->conf_map && strcmp(p->conf_map, file->name) == 0 &&
+	       strcmp(p->conf_key, file->key) == 0;
+}
+
+const char *const MODEL_RELOADED_KEYS[] = { "aws_s3_access_key_file", "aws_s3_secret_key_file",
+	                                    "roost_security_dir", NULL };
+
+bool model_is_reloaded(struct str conf, const json_t *mount, const char *key)
+{
+	autofree char *path = xasprintf("%s/%s", data_text(mount, "mountPath"), key);
+	/* The kubelet never updates a file that is mounted by subPath. */
+	if (*data_text(mount, "subPath"))
+		return false;
+	for (const char *const *name = MODEL_RELOADED_KEYS; *name; name++) {
+		autofree char *followed = str_dup(model_conf_exact(conf, *name));
+		if (*followed == '/' && model_path_depth(followed, path) >= 0)
+			return true;
+	}
+	return false;
 }

@@ -17,9 +17,18 @@ struct model_file {
 	const char *name, *key;
 };
 
-/* Finds the entry of configMaps or secrets that gives an FE or a BE its configuration file. It knows more spellings than conf_map,
+/* Finds the entry of configMaps or secrets that gives a role its configuration file. It knows more spellings than conf_map,
  * which must stay as it is because pod templates depend on it. */
 bool model_mounted_conf(const struct model_part *p, enum model_role role, struct model_file *ret);
+
+/* The same, or else conf_map. */
+bool model_conf_file(const struct model_part *p, enum model_role role, struct model_file *ret);
+bool model_is_conf_map(const struct model_part *p, const struct model_file *file);
+
+/* The keys of fe.conf whose files Roost's FE reads again while it runs; NULL ends the list. */
+extern const char *const MODEL_RELOADED_KEYS[];
+/* Whether this key of an entry of secrets is such a file. */
+bool model_is_reloaded(struct str conf, const json_t *mount, const char *key);
 
 /* The length of directory's normal form if it is path or a parent of it; otherwise, and for a relative path, -1. */
 int model_path_depth(const char *directory, const char *path);

@@ -115,12 +115,12 @@ int observe_conf_get(struct observe_conf *c, struct kube_client *kube, const cha
 	return 0;
 }
 
-bool observe_conf_exists(struct observe_conf *c, const char *ns, const char *map)
+bool observe_conf_has(struct observe_conf *c, const char *ns, const char *map, const char *key)
 {
 	autofree char *id = xasprintf("%s/%s", ns, map);
 	pthread_mutex_lock(&c->lock);
 	const struct entry *e = map_get(c->entries, id);
-	bool exists = e && e->data && e->version;
+	bool exists = e && e->data && e->version && (!key || json_object_get(e->data, key));
 	pthread_mutex_unlock(&c->lock);
 	return exists;
 }

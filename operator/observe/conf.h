@@ -17,8 +17,8 @@ void observe_conf_free(struct observe_conf *c);
 int observe_conf_get(struct observe_conf *c, struct kube_client *kube, const char *cluster,
                      const char *ns, const char *map, const char *key, char **ret_text,
                      struct err *err);
-/* Whether the last read found the ConfigMap. False after a change, until it is read again. */
-bool observe_conf_exists(struct observe_conf *c, const char *ns, const char *map);
+/* Whether the last read found the ConfigMap and, unless it is NULL, the key. False after a change, until it is read again. */
+bool observe_conf_has(struct observe_conf *c, const char *ns, const char *map, const char *key);
 /* A digest (sixteen hex digits) of all keys but one; of a missing ConfigMap, that of none. */
 int observe_conf_digest(struct observe_conf *c, struct kube_client *kube, const char *cluster,
                         const char *ns, const char *map, const char *but, char out[17],

@@ -5,6 +5,7 @@
 
 #include "lib/data/json.h"
 #include "lib/kube/kinds.h"
+#include "operator/plan/change/config_copy.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/defaults.h"
 
@@ -216,6 +217,8 @@ void step_want_as(struct step *s, enum render_object what, const struct render_v
 		return;
 	bool held = (what == RENDER_OBSERVER_SET && !step_shape_observers(s, live, desired)) ||
 	            (role != MODEL_ROLES && !step_shape_set(s, role, live, desired));
+	if (role != MODEL_ROLES || what == RENDER_OBSERVER_SET)
+		step_want_copy(s, role == MODEL_ROLES ? MODEL_FE : role, held ? live : desired);
 	/* Fields that upstream's operator signed become ours first: what the apply leaves out then goes. That
 	 * restarts nothing and waits for nothing. */
 	if (upstreams)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/plan/change/config_copy.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/everyday/lost.h"
@@ -213,6 +214,7 @@ static void run_passes(struct step *s, struct model_cluster *m)
 	step_sql_user(s);
 	step_queue(s);
 	step_not_built(s);
+	step_collect_copies(s);
 	/* Last of all that writes: it takes away what the others said. */
 	step_pause(s);
 }

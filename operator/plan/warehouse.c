@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "operator/plan/change/config_copy.h"
 #include "operator/plan/everyday/lost.h"
 
 #define FINALIZER "roost.io/warehouse"
@@ -262,6 +263,7 @@ json_t *step_warehouse(struct step *s, struct model_cluster **ret_model)
 			finalizer(s, "StarRocksWarehouse", cr, FINALIZER, true);
 		plan_nodes(s);
 	}
+	step_collect_copies(s);
 	step_pause(s);
 	json_t *status = step_status(s);
 	step_members_status(s, status);

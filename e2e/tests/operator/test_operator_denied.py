@@ -33,6 +33,8 @@ UNUSED = {("statefulsets", "delete"), ("persistentvolumeclaims", "get"), ("starr
     ("starrockswarehouses/finalizers", "update"), ("persistentvolumeclaims", "patch")}
 # Nor does it have a certificate to renew, or lose a Node. The operator runs without its flags for the roost.io resources.
 UNUSED |= {("secrets", "update"), ("nodes", "get")}
+# No copy of its configuration falls out of use.
+UNUSED |= {("controllerrevisions", "list"), ("replicasets", "list")}
 # It has no scaler either.
 UNUSED |= {(kind, v) for kind in ("roles", "rolebindings") for v in ("create", "patch")}
 UNUSED |= {("deployments/scale", v) for v in ("get", "patch")}

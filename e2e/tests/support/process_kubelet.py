@@ -110,6 +110,11 @@ class ProcessKubelet(Poller):
     def files(self, pod, volume):
         if "projected" in volume:
             return {name: text for source in volume["projected"]["sources"] for name, text in self.files(pod, source).items()}
+        for field, kind in ("secret", "secrets"), ("configMap", "configmaps"):
+            source = volume.get(field, {})
+            name = source.get("secretName") or source.get("name")
+            if source.get("optional") and self.call(f"{kind}/{name}", pod.namespace).get("code") == 404:
+                return {}
         if secret := volume.get("secret"):
             data = self.secret(pod, secret.get("secretName") or secret["name"])
             return {item["path"]: data[item["key"]] for item in secret["items"]} if "items" in secret else data

@@ -10,6 +10,8 @@ struct step;
 
 #define STEP_ENGINE_CONFIG "spec.template.metadata.annotations.roost\\.io/config-engine"
 #define STEP_RESTART "spec.template.metadata.annotations.roost\\.io/restart"
+#define STEP_LASTING "roost.io/config-lasting"
+#define STEP_LASTING_PATH "metadata.annotations.roost\\.io/config-lasting"
 
 struct step_change {
 	enum model_role held_by[MODEL_ROLES]; /* whose change comes first; MODEL_ROLES: nobody's */
@@ -31,7 +33,9 @@ void step_tell_order(struct step *s);
 /* Whether the set's template would change for nothing but a new version of this program: then it stays, and only the number of
  * replicas is written (renewed.c). live may be NULL. */
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired);
-/* Whether applying desired, after step_only_renewed(), gives the set another template. */
+/* Whether desired, after step_only_renewed(), has another template, apart from its copy of the configuration. */
+bool step_rendering_changes(const json_t *desired, const json_t *live);
+/* Whether applying desired, after step_configure(), gives the set another template. */
 bool step_template_changes(const json_t *desired, const json_t *live);
 /* What is to be applied now of a set; false: nothing, this time. live may be NULL. */
 bool step_shape_set(struct step *s, enum model_role role, const json_t *live, json_t *desired);
@@ -40,6 +44,10 @@ void step_scale(struct step *s, const json_t *live, int64_t replicas);
 /* Of a set that keeps its template for now. */
 void step_only_replicas(struct step *s, const json_t *live, const json_t *desired);
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired);
+/* Whether two configuration files differ only in what restarts no pod. */
+bool step_same_settings(const struct step *s, enum model_role role, struct str a, struct str b);
+/* Whether the operator has replaced the set's update strategy for a rollout. */
+bool step_is_rolling(const struct step *s, enum model_role role, const json_t *live);
 bool step_expand(struct step *s, enum model_role role, const json_t *live, json_t *desired);
 /* The storageVolumes that the set can have: what is refused stays as it is, and is named (storage.c). */
 json_t *step_storage(struct step *s, enum model_role role, const json_t *live,

@@ -68,11 +68,9 @@ static json_t *keys_of(enum model_role role, struct str conf, bool late)
 }
 
 /* Keys that came late count once they differ from what the set was first seen with: knowing them restarts nobody. */
-static void digest_of(const struct step *s, enum model_role role, struct str conf,
-                      const char *late_first, char out[17])
+static void digest_of(enum model_role role, struct str conf, const char *late_first,
+                      const char *mounts, char out[17])
 {
-	const char *mounts =
-		data_get_str(json_object_get(s->world, "mounts"), MODEL_ROLE_NAME[role]);
 	_cleanup_json_ json_t *list = keys_of(role, conf, false);
 	_cleanup_json_ json_t *late = keys_of(role, conf, true);
 	char late_now[17];
@@ -82,6 +80,40 @@ static void digest_of(const struct step *s, enum model_role role, struct str con
 	if (mounts)
 		json_array_append_new(list, json_string(mounts));
 	step_digest(list, out);
+}
+
+static const char *mounts_of(const struct step *s, enum model_role role, const char *field)
+{
+	return data_get_str(json_object_get(s->world, field), MODEL_ROLE_NAME[role]);
+}
+
+/* Without the files that the engine reloads. */
+static const char *lasting_mounts(const struct step *s, enum model_role role)
+{
+	const char *lasting = mounts_of(s, role, "lasting_mounts");
+	return lasting ? lasting : mounts_of(s, role, "mounts");
+}
+
+static json_t *engine_values(enum model_role role, struct str conf)
+{
+	json_t *values = json_array();
+	for (const char *const *key = step_engine_keys(role); *key; key++) {
+		autofree char *value = str_dup(model_conf_value(conf, *key));
+		json_array_append_new(values, json_string(value));
+	}
+	return values;
+}
+
+static json_t *settings_of(const struct step *s, enum model_role role, struct str conf)
+{
+	return json_pack("[o, o, o*]", keys_of(role, conf, false), keys_of(role, conf, true),
+	                 s->m->engine ? engine_values(role, conf) : NULL);
+}
+
+bool step_same_settings(const struct step *s, enum model_role role, struct str a, struct str b)
+{
+	_cleanup_json_ json_t *of_a = settings_of(s, role, a), *of_b = settings_of(s, role, b);
+	return json_equal(of_a, of_b);
 }
 
 /* ---- the annotations ---- */
@@ -108,10 +140,11 @@ static void late_first(const struct step *s, enum model_role role, struct str co
                        const json_t *live, const char *has, char out[17])
 {
 	const char *first = data_get_str(live, LATE);
-	char with[17];
+	char with[17], lasting[17];
 	if (!live && has) {
-		digest_of(s, role, conf, "", with);
-		first = strcmp(with, has) == 0 ? "none" : NULL;
+		digest_of(role, conf, "", mounts_of(s, role, "mounts"), with);
+		digest_of(role, conf, "", lasting_mounts(s, role), lasting);
+		first = strcmp(with, has) == 0 || strcmp(lasting, has) == 0 ? "none" : NULL;
 	}
 	_cleanup_json_ json_t *late = keys_of(role, conf, true);
 	step_digest(late, out);
@@ -152,15 +185,29 @@ static void track_engine_keys(const struct step *s, enum model_role role, const 
 	const bool tracked = restarts && s->m->engine;
 	char now[17];
 	if (tracked) {
-		_cleanup_json_ json_t *values = json_array();
-		for (const char *const *key = step_engine_keys(role); *key; key++) {
-			autofree char *value =
-				str_dup(model_conf_value(str_of(conf ? conf : ""), *key));
-			json_array_append_new(values, json_string(value));
-		}
+		_cleanup_json_ json_t *values = engine_values(role, str_of(conf ? conf : ""));
 		step_digest(values, now);
 	}
 	track_digest(tracked ? now : NULL, has, ENGINE_FIRST, STEP_ENGINE_CONFIG, live, desired);
+}
+
+/* Earlier operators counted the files that the engine reloads. A set keeps such a digest until something else changes, which
+ * STEP_LASTING shows. */
+static void track_file(const struct step *s, enum model_role role, struct str conf, const char *has,
+                       const json_t *live, json_t *desired)
+{
+	char late[17], all[17], lasting[17];
+	late_first(s, role, conf, live, has, late);
+	digest_of(role, conf, late, mounts_of(s, role, "mounts"), all);
+	digest_of(role, conf, late, lasting_mounts(s, role), lasting);
+	data_set(desired, LATE, json_string(late));
+	bool unchanged = false;
+	if (strcmp(all, lasting) != 0) {
+		unchanged = strcmp(has ? has : data_text(live, FIRST), all) == 0 ||
+		            data_is(live, STEP_LASTING_PATH, lasting);
+		data_set(desired, STEP_LASTING_PATH, json_string(lasting));
+	}
+	track_digest(unchanged ? NULL : lasting, has, FIRST, IN_TEMPLATE, live, desired);
 }
 
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired)
@@ -168,19 +215,18 @@ void step_config(struct step *s, enum model_role role, const json_t *live, json_
 	carry_restart(s, role, live, desired);
 	const char *conf = data_get_str(json_object_get(s->world, "conf"), MODEL_ROLE_NAME[role]);
 	const char *has = carried(s, role, live, IN_TEMPLATE);
-	char now[17], late[17];
 	/* Without the ConfigMap nothing is known: pods that run are not restarted into that. */
 	bool known = !s->m->part[role].conf_map || (conf && *conf);
 	const bool restarts = step_restarts_on_change(s->m, role) && known;
 	track_engine_keys(s, role, conf, restarts, live, desired);
-	if (!restarts) {
-		track_digest(NULL, has, FIRST, IN_TEMPLATE, live, desired);
-		if (data_get_str(live, LATE))
-			data_set(desired, LATE, json_string(data_get_str(live, LATE)));
+	if (restarts) {
+		track_file(s, role, str_of(conf ? conf : ""), has, live, desired);
 		return;
 	}
-	late_first(s, role, str_of(conf ? conf : ""), live, has, late);
-	digest_of(s, role, str_of(conf ? conf : ""), late, now);
-	data_set(desired, LATE, json_string(late));
-	track_digest(now, has, FIRST, IN_TEMPLATE, live, desired);
+	track_digest(NULL, has, FIRST, IN_TEMPLATE, live, desired);
+	if (data_get_str(live, LATE))
+		data_set(desired, LATE, json_string(data_get_str(live, LATE)));
+	if (data_get_str(live, STEP_LASTING_PATH))
+		data_set(desired, STEP_LASTING_PATH,
+		         json_string(data_get_str(live, STEP_LASTING_PATH)));
 }

@@ -133,6 +133,127 @@ static void a_mounted_secret_counts(void **state)
 	assert_null(template_digest(none));
 }
 
+static const char *be_copy(const json_t *w)
+{
+	return step_copy_in(data_get(object_of(w, "StatefulSet/c-be"), "spec.template.spec"));
+}
+
+static const char *copied_text(const json_t *w)
+{
+	autofree char *key = xasprintf("ConfigMap/%s", be_copy(w));
+	return data_get_str(object_of(w, key), "data.be\\.conf");
+}
+
+static void the_copy_of_starrocks_follows_its_dynamic_keys(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_conf("OnChange", "a = 1");
+	assert_false(restarts_with(w, "a = 1\nwrite_buffer_size = 2"));
+	assert_string_equal(copied_text(w), "a = 1\nwrite_buffer_size = 2");
+	/* The maintenance window holds the template, and so its copy. */
+	data_set(object_of(w, "StatefulSet/c-be"), "status.readyReplicas", json_integer(2));
+	data_set(w, "cr.spec.maintenanceWindow",
+	         parse("{\"start\":\"01:00\",\"durationMinutes\":60}"));
+	assert_false(restarts_with(w, "a = 2"));
+	assert_string_equal(copied_text(w), "a = 1\nwrite_buffer_size = 2");
+}
+
+static void never_mounts_the_users_file(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *never = with_conf("Never", "a = 1"),
+			      *w = with_conf("OnChange", "a = 1");
+	assert_null(be_copy(never));
+	data_set(w, "cr.spec.starRocksBeSpec.configRestartPolicy", json_string("Never"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_non_null(write_of(plan, "delete", be_copy(w)));
+	assert_false(restarts_with(w, "a = 2"));
+	data_set(w, "cr.spec.starRocksBeSpec.requests.memory", json_string("9Gi"));
+	assert_true(restarts_with(w, "a = 2"));
+	assert_null(be_copy(w));
+}
+
+static void adopted_pods_get_a_copy_with_their_next_restart(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_conf("Never", "a = 1");
+	json_object_del(data_get(object_of(w, "StatefulSet/c-be"), "metadata"), "annotations");
+	data_set(w, "cr.spec.starRocksBeSpec.configRestartPolicy", json_string("OnChange"));
+	for (int look = 0; look < 2; look++)
+		assert_false(restarts_with(w, "a = 1"));
+	assert_true(restarts_with(w, "a = 2"));
+	assert_string_equal(copied_text(w), "a = 2");
+}
+
+static void a_recreated_set_keeps_the_copy_of_its_pods(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_conf("OnChange", "a = 1");
+	autofree char *before = xstrdup(be_copy(w));
+	json_t *pod = pod_of(w, "c-be-0");
+	json_object_set(pod, "spec",
+	                data_get(object_of(w, "StatefulSet/c-be"), "spec.template.spec"));
+	data_set(pod, "metadata.labels.app\\.starrocks\\.ownerreference/name", json_string("c-be"));
+	json_object_del(json_object_get(w, "objects"), "StatefulSet/c-be");
+	data_set(w, "conf.be", json_string("# said\na = 1"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	accept_plan(w, plan);
+	assert_string_equal(be_copy(w), before);
+}
+
+static void an_unused_copy_stays_if_the_edit_is_undone(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_conf("OnChange", "a = 1");
+	autofree char *first = xstrdup(be_copy(w));
+	assert_true(restarts_with(w, "a = 2"));
+	data_set(w, "unused_copies", json_pack("[s]", first));
+	_cleanup_json_ json_t *collecting = plan_of(w);
+	assert_non_null(write_of(collecting, "delete", first));
+	data_set(w, "conf.be", json_string("a = 1"));
+	_cleanup_json_ json_t *undoing = plan_of(w);
+	assert_null(write_of(undoing, "delete", first));
+}
+
+static void a_set_that_keeps_an_older_rendering_survives_a_rotation(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_conf("OnChange", "a = 1");
+	data_set(w, "mounts.be", json_string("with the first key"));
+	assert_true(restarts_with(w, "a = 1"));
+	json_t *set = object_of(w, "StatefulSet/c-be");
+	data_set(set, "spec.updateStrategy.type", json_string("RollingUpdate"));
+	data_set(set, "metadata.annotations.roost\\.io/made",
+	         json_sprintf("%.17s%016d", data_text(set, "metadata.annotations.roost\\.io/made"),
+	                      0));
+	data_set(w, "lasting_mounts.be", json_string("without a key"));
+	_cleanup_json_ json_t *upgraded = plan_of(w);
+	const json_t *note = write_of(upgraded, "annotate", "c-be");
+	assert_non_null(note);
+	json_object_set(data_get(set, "metadata.annotations"), data_text(note, "key"),
+	                data_get(note, "value"));
+	data_set(w, "mounts.be", json_string("with the second key"));
+	assert_false(restarts_with(w, "a = 1"));
+	assert_true(restarts_with(w, "a = 2"));
+}
+
+static void a_single_broken_pod_is_replaced(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = settled(1, 0);
+	json_array_remove(json_object_get(w, "pods"), 1);
+	add_pod(w, "be", "c-be-0", "10.0.1.0", false);
+	json_t *pod = pod_of(w, "c-be-0");
+	data_set(object_of(w, "StatefulSet/c-be"), "status.updateRevision", json_string("undone"));
+	data_set(pod, "metadata.labels.controller-revision-hash", json_string("wrong"));
+	_cleanup_json_ json_t *starting = plan_of(w);
+	assert_null(write_of(starting, "delete", "c-be-0"));
+	data_set(pod, "status.containerStatuses",
+	         parse("[{\"state\":{\"waiting\":{\"reason\":\"CrashLoopBackOff\"}}}]"));
+	_cleanup_json_ json_t *broken = plan_of(w);
+	assert_non_null(write_of(broken, "delete", "c-be-0"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -140,6 +261,13 @@ int main(void)
 		cmocka_unit_test(a_key_that_came_late_restarts_nobody_by_itself),
 		cmocka_unit_test(the_engine_restarts_for_the_dynamic_keys_that_it_reads),
 		cmocka_unit_test(a_mounted_secret_counts),
+		cmocka_unit_test(a_set_that_keeps_an_older_rendering_survives_a_rotation),
+		cmocka_unit_test(a_single_broken_pod_is_replaced),
+		cmocka_unit_test(the_copy_of_starrocks_follows_its_dynamic_keys),
+		cmocka_unit_test(never_mounts_the_users_file),
+		cmocka_unit_test(adopted_pods_get_a_copy_with_their_next_restart),
+		cmocka_unit_test(a_recreated_set_keeps_the_copy_of_its_pods),
+		cmocka_unit_test(an_unused_copy_stays_if_the_edit_is_undone),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

@@ -50,9 +50,7 @@ static bool compare(struct step *s, const json_t *live, json_t *desired)
 
 bool step_expand(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
-	const char *type = data_get_str(live, "spec.updateStrategy.type");
-	const char *own = data_get_str(s->m->part[role].update_strategy, "type");
-	bool by_us = type && strcmp(type, "OnDelete") == 0 && (!own || strcmp(own, type) != 0);
+	bool by_us = step_is_rolling(s, role, live);
 	size_t before = json_array_size(s->writes);
 	if (!compare(s, live, desired))
 		return true;

@@ -109,7 +109,7 @@ static bool only_names_password(const struct step *s, enum model_role role, cons
 }
 
 /* The digests also show removed fields, and ignore what a webhook adds. An adopted set has none yet. */
-bool step_template_changes(const json_t *desired, const json_t *live)
+bool step_rendering_changes(const json_t *desired, const json_t *live)
 {
 	const char *was = data_text(live, MADE), *now = data_text(desired, MADE);
 	if (strlen(was) != strlen(now) || strlen(now) < DIGEST)
@@ -117,16 +117,21 @@ bool step_template_changes(const json_t *desired, const json_t *live)
 	return strcmp(was + DIGEST, now + DIGEST) != 0;
 }
 
+bool step_template_changes(const json_t *desired, const json_t *live)
+{
+	return step_rendering_changes(desired, live) ||
+	       !str_eq(str_of(step_copy_in(data_get(desired, "spec.template.spec"))),
+	               str_of(step_copy_in(data_get(live, "spec.template.spec"))));
+}
+
 bool step_only_renewed(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
 	const char *was = data_get_str(live, MADE);
-	const char *type = data_get_str(live, "spec.updateStrategy.type");
-	const char *own = data_get_str(s->m->part[role].update_strategy, "type");
 	int64_t n = data_get_int(desired, "spec.replicas", 0);
 	char made[34];
 	digests(s, role, desired, NULL, made);
 	/* Pods that are being replaced anyway get the newest. */
-	bool changing = type && strcmp(type, "OnDelete") == 0 && (!own || strcmp(own, type) != 0);
+	bool changing = step_is_rolling(s, role, live);
 	if (!was || strlen(was) != strlen(made) || changing ||
 	    strcmp(was + DIGEST, made + DIGEST) == 0 ||
 	    (strncmp(was, made, DIGEST) != 0 && !only_names_password(s, role, live, desired))) {

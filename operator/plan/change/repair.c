@@ -8,6 +8,7 @@
 #include "operator/plan/everyday/lost.h"
 
 #define REVISION "metadata.labels.controller-revision-hash"
+#define FALLBACK "metadata.annotations.roost\\.io/fallback"
 
 enum { PROBE_PATIENCE_MS = 120 * 1000 };
 /* A new FE leader has heard from all BEs by then. */
@@ -134,4 +135,99 @@ const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
 			best = pod;
 	}
 	return best && !step_window_waits(s, live) ? best : NULL;
+}
+
+/* ---- halting ---- */
+/* No set has a pod at or above this partition. */
+enum { HALT = MODEL_REPLICAS_MAX };
+
+bool step_is_halted(const json_t *live)
+{
+	return data_get_int(live, "spec.updateStrategy.rollingUpdate.partition", 0) == HALT;
+}
+
+struct step_rollout step_rollout_was(const json_t *live)
+{
+	return (struct step_rollout){ step_is_halted(live), data_get_str(live, FALLBACK) };
+}
+
+void step_set_rollout(json_t *desired, struct step_rollout rollout)
+{
+	data_set(desired, "spec.updateStrategy",
+	         rollout.halts ? json_pack("{s:s, s:{s:i}}", "type", "RollingUpdate",
+	                                   "rollingUpdate", "partition", HALT)
+	                       : json_pack("{s:s}", "type", "OnDelete"));
+	if (rollout.fallback)
+		data_set(desired, FALLBACK, json_string(rollout.fallback));
+}
+
+/* A failing probe may be the effect of another pod's failure, as in a lost quorum. */
+static bool fails_by_itself(const struct step *s, const json_t *pod)
+{
+	struct blame b = { 0 };
+	return is_broken(s, pod) && step_pod_blame(pod, s->now_ms, &b) &&
+	       strcmp(b.reason, "ProbeFailing") != 0;
+}
+
+struct revision {
+	int64_t pods, ready, broken, failing;
+};
+
+static struct revision pods_of(const struct step *s, enum model_role role, const char *revision)
+{
+	struct revision r = { 0 };
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		if (step_ordinal(s, role, pod) < 0 || !data_is(pod, REVISION, revision))
+			continue;
+		r.pods++;
+		r.ready += step_pod_ready(pod);
+		r.broken += is_broken(s, pod);
+		r.failing += fails_by_itself(s, pod);
+	}
+	return r;
+}
+
+static bool lacks_pods(const struct step *s, enum model_role role, const json_t *live)
+{
+	int64_t pods = 0;
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		pods += step_ordinal(s, role, pod) >= 0;
+	return pods < data_get_int(live, "spec.replicas", 1);
+}
+
+struct step_rollout step_rollout_now(const struct step *s, enum model_role role, const json_t *live)
+{
+	const char *current = data_text(live, "status.currentRevision");
+	const char *update = data_text(live, "status.updateRevision");
+	const struct revision old = pods_of(s, role, current), new = pods_of(s, role, update);
+	const bool old_fails = old.pods > 0 && (new.failing ? old.failing : old.broken) == old.pods;
+	if (!*current || (!old.ready && (old_fails || !data_is(live, FALLBACK, current))))
+		return (struct step_rollout){ 0 };
+	const bool unfinished = new.pods < data_get_int(live, "spec.replicas", 1);
+	/* The pod that is missing may be the one that failed. */
+	const bool tried = new.pods > 0 || (step_is_halted(live) && lacks_pods(s, role, live));
+	const bool halts = new.ready ? new.broken &&unfinished : tried;
+	return (struct step_rollout){ halts && strcmp(current, update) != 0, current };
+}
+
+const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, const json_t *live)
+{
+	/* With OrderedReady, no pod is created after one that is not ready. */
+	bool keep_one = !data_is(live, "spec.podManagementPolicy", "OrderedReady") ||
+	                !lacks_pods(s, role, live);
+	const json_t *kept = NULL;
+	DATA_EACH(pod, json_object_get(s->world, "pods")) {
+		if (step_ordinal(s, role, pod) < 0 || step_pod_ready(pod) ||
+		    data_get(pod, "metadata.deletionTimestamp"))
+			continue;
+		if (keep_one && !step_is_stale(pod, live) &&
+		    (!kept || step_ordinal(s, role, pod) > step_ordinal(s, role, kept)))
+			kept = pod;
+	}
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (pod != kept && step_ordinal(s, role, pod) >= 0 && is_broken(s, pod) &&
+		    !data_get(pod, "metadata.deletionTimestamp") &&
+		    !data_is(pod, REVISION, data_text(live, "status.currentRevision")))
+			return pod;
+	return NULL;
 }

@@ -13,4 +13,18 @@ bool step_undoes_image(const struct step *s, enum model_role role);
 /* An outdated BE that is ready but lost to the FE. It serves no replica, so its restart need not wait for healthy tablets. */
 const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live);
 
+/* Under OnDelete, every pod that restarts gets the new template. While that template is unproven or fails, the rollout therefore halts:
+ * the strategy is RollingUpdate with a partition above all pods, which recreates them with the set's current revision. */
+struct step_rollout {
+	bool halts;
+	const char *fallback; /* The current revision, if it is known to work; borrowed from live */
+};
+struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
+                                     const json_t *live);
+struct step_rollout step_rollout_was(const json_t *live);
+void step_set_rollout(json_t *desired, struct step_rollout rollout);
+bool step_is_halted(const json_t *live);
+/* In a halted rollout, a broken pod that is to return to the current revision, or NULL. One pod keeps trying the new template. */
+const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, const json_t *live);
+
 #endif

@@ -1,12 +1,13 @@
 /* Changing pods in order: which role may take its new template now, and which pod of a StatefulSet is restarted
  * next. While a set changes its strategy is OnDelete and this file restarts its pods one by one (a rolling update
- * goes by ordinals and cannot leave the leader to the end); at rest it is what the CR says. */
+ * goes by ordinals and cannot leave the leader to the end); at rest it is what the CR says. repair.h halts a rollout. */
 #include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "lib/data/quantity.h"
 #include "operator/model/live.h"
+#include "operator/plan/change/config_copy.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
 #include "operator/plan/change/repair.h"
@@ -390,10 +391,20 @@ static const json_t *spare_pod(struct step *s, enum model_role role, const json_
 	               : pod;
 }
 
-static void restart_next(struct step *s, enum model_role role, const json_t *live)
+/* A pod is deleted only under the strategy that recreates it with the intended template. */
+static void restart_next(struct step *s, enum model_role role, const json_t *live, bool halts)
 {
 	step_requeue(s, STEP_MS);
 	step_ask(s, ASK_SOON_MS);
+	if (halts || step_is_halted(live)) {
+		const json_t *failed =
+			halts && step_is_halted(live) ? step_pod_to_roll_back(s, role, live) : NULL;
+		step_wait(s, "%s: the change halts until the pods that have it are ready",
+		          MODEL_ROLE_NAME[role]);
+		if (failed)
+			step_delete(s, "Pod", failed);
+		return;
+	}
 	const json_t *victim = step_pod_to_repair(s, role, live);
 	if (!victim && role == MODEL_BE)
 		victim = step_lost_backend_to_repair(s, live);
@@ -413,31 +424,57 @@ static bool ours_to_roll(const struct model_part *p)
 	       data_get_int(p->update_strategy, "rollingUpdate.partition", 0) == 0;
 }
 
+bool step_is_rolling(const struct step *s, enum model_role role, const json_t *live)
+{
+	const struct model_part *p = &s->m->part[role];
+	if (step_is_halted(live))
+		return ours_to_roll(p);
+	return data_is(live, "spec.updateStrategy.type", "OnDelete") &&
+	       !data_is(p->update_strategy, "type", "OnDelete");
+}
+
 /* What differs although it was applied was changed on its way in, by a webhook: that is not ours to change again. */
 static bool template_differs(const struct step *s, const json_t *desired, const json_t *live)
 {
 	if (!step_template_differs(desired, live))
 		return false;
 	_cleanup_json_ json_t *by_hand = json_deep_copy(desired);
-	data_set(by_hand, "spec.updateStrategy", json_pack("{s:s}", "type", "OnDelete"));
+	step_set_rollout(by_hand, step_rollout_was(live));
 	return !step_up_to_date(s, by_hand, live) && !step_up_to_date(s, desired, live);
+}
+
+/* With OrderedReady, Kubernetes does not replace a pod that is not ready. */
+static void repair_single_pod(struct step *s, enum model_role role, const json_t *live)
+{
+	if (!observed(live) || !step_has_broken_pod(s, role))
+		return;
+	const json_t *pod = step_pod_to_repair(s, role, live);
+	if (pod)
+		step_delete(s, "Pod", pod);
 }
 
 static void choose_strategy(struct step *s, enum model_role role, const json_t *live,
                             json_t *desired)
 {
-	const char *type = data_get_str(live, "spec.updateStrategy.type");
-	bool by_us = type && strcmp(type, "OnDelete") == 0;
 	struct tally t;
-	if (!ours_to_roll(&s->m->part[role]) || data_get_int(live, "spec.replicas", 1) <= 1)
+	if (!ours_to_roll(&s->m->part[role]))
 		return;
 	bool differs = template_differs(s, desired, live);
-	tally_of(s, role, live, &t);
-	if (!differs && !(by_us && (t.stale > 0 || !observed(live))))
+	if (data_get_int(live, "spec.replicas", 1) <= 1) {
+		if (!differs)
+			repair_single_pod(s, role, live);
 		return;
-	data_set(desired, "spec.updateStrategy", json_pack("{s:s}", "type", "OnDelete"));
+	}
+	struct step_rollout next =
+		observed(live) ? step_rollout_now(s, role, live) : step_rollout_was(live);
+	next.halts = next.halts && !differs;
+	tally_of(s, role, live, &t);
+	if (!differs &&
+	    !(step_is_rolling(s, role, live) && (t.stale > 0 || next.halts || !observed(live))))
+		return;
+	step_set_rollout(desired, next);
 	if (!differs && observed(live))
-		restart_next(s, role, live);
+		restart_next(s, role, live, next.halts);
 }
 
 /* A set that is made anew around its pods may bring another template: they are replaced in order then, too. */
@@ -490,8 +527,8 @@ bool step_shape_set(struct step *s, enum model_role role, const json_t *live, js
 		step_only_replicas(s, live, desired);
 		return false;
 	}
-	step_config(s, role, live, desired);
-	if (step_only_renewed(s, role, live, desired) || step_data_holds(s, role, live, desired))
+	if (!step_configure(s, role, live, desired, false) ||
+	    step_data_holds(s, role, live, desired))
 		return false;
 	if (!live) {
 		choose_first_strategy(s, role, desired);

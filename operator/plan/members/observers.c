@@ -5,6 +5,7 @@
 
 #include "lib/data/json.h"
 #include "operator/model/live.h"
+#include "operator/plan/change/config_copy.h"
 #include "operator/plan/change/level.h"
 
 enum { ASK_SOON_MS = 1000, DNS_PATIENCE_MS = 120000 };
@@ -211,9 +212,8 @@ bool step_shape_observers(struct step *s, const json_t *live, json_t *desired)
 		step_only_replicas(s, live, desired);
 		return false;
 	}
-	step_config(s, MODEL_FE, live, desired);
 	bool must_renew = starts_unregistered(live) && wanted(s) > present(s, live);
-	if (step_only_renewed(s, MODEL_FE, must_renew ? NULL : live, desired))
+	if (!step_configure(s, MODEL_FE, live, desired, must_renew))
 		return false;
 	if (!live)
 		return true;

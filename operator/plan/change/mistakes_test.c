@@ -1,0 +1,135 @@
+/* Histories of wrong edits, pod deletions and the undoing of the edits, on a simulated cluster of three FEs and three BEs.
+ * ROOST_SEED picks other histories, and ROOST_HISTORY runs one. */
+#include <stdlib.h>
+
+#include "operator/plan/change/cluster_for_tests.h"
+
+enum { HISTORIES = 30, HISTORIES_SOAK = 10000, QUORUM = 2 };
+enum mistake { WRONG_VALUE, WRONG_LINE, WRONG_IMAGE, LOST_FILE, WRONG_KEY, MISTAKES };
+
+static const char right_conf[] = "mem_limit = 80%\n";
+
+static void edit(struct sim *sim, enum mistake mistake, int role, bool wrong)
+{
+	struct sim_role *r = &sim->role[role];
+	switch (mistake) {
+	case WRONG_VALUE:
+		r->conf = wrong ? "mem_limit = " WRONG "\n" : r->right_conf;
+		break;
+	case WRONG_LINE:
+		r->conf = wrong ? "mem_limit = 70%\n" WRONG "\n" : r->right_conf;
+		break;
+	case WRONG_IMAGE:
+		r->image = wrong ? "i:1.2.0-" WRONG : r->right_image;
+		break;
+	case LOST_FILE:
+		r->conf = wrong ? NULL : r->right_conf;
+		break;
+	default:
+		r->key = wrong ? WRONG : "right";
+	}
+}
+
+static void run_for(struct sim *sim, int ticks)
+{
+	for (int i = 0; i < ticks; i++)
+		sim_tick(sim);
+}
+
+/* One pod at a time, at any moment: also while the operator is replacing another. */
+static void delete_pods(struct sim *sim, int role)
+{
+	for (int n = 1 + sim_roll(sim, 3); n > 0; n--) {
+		run_for(sim, sim_roll(sim, 6));
+		sim_delete(sim, sim_roll(sim, 4) ? role : 1 - role, sim_roll(sim, PODS));
+		run_for(sim, 1);
+	}
+}
+
+/* A tablet has a replica on each BE, and needs a majority as the FEs do. */
+static const char *outage(const struct sim *sim)
+{
+	if (sim_running(sim, MODEL_FE) < QUORUM)
+		return "the quorum does not return";
+	return sim_running(sim, MODEL_BE) < QUORUM ? "a tablet does not return" : NULL;
+}
+
+/* The right edits before a mistake leave other revisions behind than a new cluster has. */
+static void edit_rightly(struct sim *sim, int role)
+{
+	struct sim_role *r = &sim->role[role];
+	if (sim_roll(sim, 2))
+		r->conf = r->right_conf = "mem_limit = 60%\n";
+	else
+		r->image = r->right_image = "i:1.1.0";
+	sim_settle(sim);
+}
+
+static const char *history(struct sim *sim)
+{
+	const int role = sim_roll(sim, 2);
+	const enum mistake mistake = (enum mistake)sim_roll(sim, MISTAKES);
+	const bool both = mistake == WRONG_IMAGE && sim_roll(sim, 2);
+	if (!sim_roll(sim, 6))
+		edit_rightly(sim, role);
+	edit(sim, mistake, role, true);
+	if (both)
+		edit(sim, mistake, 1 - role, true);
+	for (int round = 1 + sim_roll(sim, 2); round > 0; round--) {
+		delete_pods(sim, role);
+		sim_settle(sim);
+		if (outage(sim))
+			return outage(sim);
+	}
+	/* A correction may leave the first mistake's value and drop only its line. */
+	if (mistake == WRONG_LINE && sim_roll(sim, 2))
+		sim->role[role].right_conf = "mem_limit = 70%\n";
+	edit(sim, mistake, role, false);
+	if (both)
+		edit(sim, mistake, 1 - role, false);
+	if (sim_roll(sim, 2))
+		delete_pods(sim, role);
+	sim_settle(sim);
+	if (sim_current(sim, MODEL_FE) + sim_current(sim, MODEL_BE) < 2 * PODS)
+		return "undoing the edit does not repair the cluster";
+	return sim->violation;
+}
+
+static void no_mistake_takes_the_cluster_down(void **unused)
+{
+	/* The chart's BEs have an empty file. */
+	static const struct sim_start starts[] = { { right_conf, right_conf, false },
+		                                   { right_conf, "", false },
+		                                   { right_conf, right_conf, true } };
+	struct sim *installed[ARRAY_LEN(starts)];
+	int64_t seed = 1, first = 0, failures = 0;
+	int64_t n = getenv("ROOST_SOAK") ? HISTORIES_SOAK : HISTORIES;
+	(void)unused;
+	(void)str_to_i64(str_of(getenv("ROOST_SEED")), &seed);
+	if (str_to_i64(str_of(getenv("ROOST_HISTORY")), &first) == 0)
+		n = 1;
+	for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+		installed[i] = sim_install(&starts[i]);
+	for (int64_t i = first; i < first + n; i++) {
+		struct sim *sim = sim_clone(installed[i % (int64_t)ARRAY_LEN(starts)]);
+		sim->dice = (uint64_t)(seed * HISTORIES_SOAK + i);
+		sim->traces = n == 1;
+		const char *failure = history(sim);
+		if (failure)
+			print_error("history %lld: %s\n", (long long)i, failure);
+		failures += failure != NULL;
+		sim_free(sim);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+		sim_free(installed[i]);
+	print_message("%lld of %lld histories failed\n", (long long)failures, (long long)n);
+	assert_int_equal(failures, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(no_mistake_takes_the_cluster_down),
+	};
+	return cmocka_run_group_tests(tests, setup, NULL);
+}
