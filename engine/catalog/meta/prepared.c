@@ -35,11 +35,8 @@ void meta_prepared_list(struct meta *m, const struct meta_table *t, meta_files *
 		                                                        : "prepared.objects"))
 			if (has_partition(t, piece))
 				json_array_append(kept, piece);
-		struct meta_table own = *t;
-		own.partitions = meta_partitions_share(t->partitions);
-		(void)meta_files_decode(&own, kept, data_get_int(txn, "schema", 0), out,
-		                        &(struct err)ERR_INIT);
-		meta_partitions_free(own.partitions);
+		(void)meta_files_of_write(t, kept, data_get_int(txn, "schema", 0), out,
+		                          &(struct err)ERR_INIT);
 	}
 }
 

@@ -63,11 +63,7 @@ static int list_files(struct meta *m, int64_t table, const json_t *pieces, struc
 		if (json_object_get(c->stale, data_text(piece, "marks.of")))
 			json_array_append(vectors, piece);
 	(void)meta_files_mark(&c->files, vectors);
-	struct meta_table own = *t;
-	own.partitions = meta_partitions_share(t->partitions);
-	int rc = meta_files_decode(&own, vectors, t->schema, &c->files, err);
-	meta_partitions_free(own.partitions);
-	return rc;
+	return meta_files_of_write(t, vectors, t->schema, &c->files, err);
 }
 
 static struct plan_table *hidden_rows(const struct meta_table *t, const void *files)

@@ -83,11 +83,7 @@ static int list_new_columns(struct meta *m, int64_t table, int64_t schema, const
 	DATA_EACH(piece, pieces)
 		if (!meta_is_vector(piece))
 			json_array_append(data_files, piece);
-	struct meta_table own = *t;
-	own.partitions = meta_partitions_share(t->partitions);
-	const int rc = meta_files_decode(&own, data_files, schema, &c->files, err);
-	meta_partitions_free(own.partitions);
-	return rc;
+	return meta_files_of_write(t, data_files, schema, &c->files, err);
 }
 
 static struct plan_table *probed_rows(const struct meta_table *t, const void *check)

@@ -58,11 +58,7 @@ static int prepare(struct meta *m, const struct sql_txn_part *part, int64_t olde
 	list_replaced(t, part->gone, &c->before);
 	if (c->before.n != json_array_size(part->gone))
 		return meta_txn_conflict(part->db, part->name, err);
-	struct meta_table own = *t;
-	own.partitions = meta_partitions_share(t->partitions);
-	int rc = meta_files_decode(&own, part->pieces, part->schema, &c->after, err);
-	meta_partitions_free(own.partitions);
-	return rc;
+	return meta_files_of_write(t, part->pieces, part->schema, &c->after, err);
 }
 
 static int count(const struct sql_query_context *cx, const struct sql_txn_part *part,

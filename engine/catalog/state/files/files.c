@@ -101,6 +101,16 @@ int meta_files_decode(struct meta_table *t, const json_t *data_files, int64_t sc
 	return 0;
 }
 
+int meta_files_of_write(const struct meta_table *t, const json_t *data_files, int64_t schema,
+                        meta_files *out, struct err *err)
+{
+	struct meta_table own = *t;
+	own.partitions = meta_partitions_share(t->partitions);
+	const int rc = meta_files_decode(&own, data_files, schema, out, err);
+	meta_partitions_free(own.partitions);
+	return rc;
+}
+
 static struct meta_tablet *tablet_of(const struct meta_table *t, const struct meta_file *f)
 {
 	uint64_t at = t->n_tablets ? (uint64_t)f->tablet - (uint64_t)t->tablets->id : 0;

@@ -30,6 +30,9 @@ void meta_files_of(const struct meta_table *t, meta_files *out);
  * those that the write would create are added to it, with ids that no stored one has. 1213: a partition is missing. */
 int meta_files_decode(struct meta_table *t, const json_t *data_files, int64_t schema,
                       meta_files *out, struct err *err);
+/* The same for a caller that does not need the partitions that the write would create. */
+int meta_files_of_write(const struct meta_table *t, const json_t *data_files, int64_t schema,
+                        meta_files *out, struct err *err);
 /* A shallow copy of t that has these files and borrows their strings. Free it with meta_table_slice_clear(). */
 struct meta_table meta_table_with(const struct meta_table *t, const meta_files *files);
 
