@@ -100,7 +100,7 @@ INLINE __int128 load(size_t width, const uint8_t *data, size_t row)
 	}
 	const size_t unused = 64 - 8 * width;
 	uint64_t bits = 0;
-	memcpy(&bits, data + row * width, width);
+	memcpy(&bits, data + row * width, MIN(width, sizeof(bits)));
 	return (int64_t)(bits << unused) >> unused;
 }
 

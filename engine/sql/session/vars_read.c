@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/sql/session/charset.h"
+
 int64_t sql_session_int(struct sql_session *s, const char *variable, int64_t absent)
 {
 	autofree char *text = NULL;
