@@ -9,7 +9,7 @@ from pymysql.converters import encoders
 from engine_fixture import BUILD, PATIENCE, REPO, Engine
 
 pytestmark = pytest.mark.quick
-REFERENCE = [f"reference/{name}" for name in ("types", "select", "dml", "ddl", "session", "administration", "decimals", "standard-sql")]
+REFERENCE = [f"reference/{name}" for name in ("types", "select", "dml", "ddl", "session", "administration")]
 GUIDES = ["dialects", "monthly-loads", "decimals", "transactions", "loading", "query-tuning", "materialized-views", "tasks", "backup",
           "tables", "workload", "security", "cache", "cli"]
 BLOCK = re.compile(r"^(<!-- not run: [^\n]*\n)?```(sql|console)\n(.*?)^```", re.S | re.M)

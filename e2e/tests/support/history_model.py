@@ -1,4 +1,4 @@
-"""What writes do to a table, according to docs/reference/transactions.md.
+"""What writes do to a table, according to docs/transactions.md.
 
 All values are immutable, so that the checker can keep sets of them.
 Every table has the key columns k and p, the values a and b, and a column x that DDL adds and drops. p is the partition column.

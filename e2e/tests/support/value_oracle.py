@@ -1,4 +1,4 @@
-"""A model of the type rules in docs/reference/decimals.md, which uses exact fractions and shares no code with the engine.
+"""A model of the type rules in docs/decimals.md, which uses exact fractions and shares no code with the engine.
 
 An expression has its SQL, its type, and its value in each row of a table. An operation that overflows gives FAILS.
 """
