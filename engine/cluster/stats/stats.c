@@ -390,25 +390,36 @@ void stats_put(struct stats *s, const struct stats_table *t)
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
+static struct slot *queue_analysis(struct stats *s, int64_t table)
+{
+	struct slot *slot = slot_of(s, table, true);
+	queue(s, slot, true);
+	slot->analyze = true;
+	return slot;
+}
+
+void stats_refresh_async(struct stats *s, int64_t table)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	(void)queue_analysis(s, table);
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
 int stats_refresh(struct stats *s, int64_t table, struct deadline by,
                   bool (*should_stop)(void *arg), void *arg, struct err *err)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	struct slot *slot = slot_of(s, table, true);
+	struct slot *slot = queue_analysis(s, table);
 	/* A round that runs already may have begun before the rows were there. */
 	unsigned wanted = slot->rounds + 1 + (s->busy == table);
-	bool waits = !deadline_passed(by), stop = false;
+	bool stop = false;
 	int rc = 0;
-	queue(s, slot, true);
-	slot->analyze = true;
-	while (waits && slot && slot->rounds < wanted && !stop && !deadline_passed(by)) {
+	while (slot && slot->rounds < wanted && !stop && !deadline_passed(by)) {
 		wait_until(&s->news, s, deadline_min(by, deadline_in(TICK_MS)));
 		stop = atomic_load(&s->stop) || (should_stop && should_stop(arg));
 		slot = slot_of(s, table, false);
 	}
-	if (!waits)
-		rc = 0;
-	else if (stop)
+	if (stop)
 		rc = err_set(err, -ECANCELED, "cancelled");
 	else if (!slot)
 		rc = err_set(err, -ENOENT, "the table is gone");

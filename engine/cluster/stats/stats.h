@@ -64,9 +64,10 @@ const struct stats_table *stats_peek(struct stats *s, int64_t table);
 void stats_put(struct stats *s, const struct stats_table *t /* may be NULL */);
 
 /* Fetches them now and waits: ANALYZE. The reason of a failure is the worker's; -ETIMEDOUT, and -ECANCELED when
- * should_stop (may be NULL) said so. A deadline that has passed: only asks for them, 0. */
+ * should_stop (may be NULL) said so. */
 int stats_refresh(struct stats *s, int64_t table, struct deadline by,
                   bool (*should_stop)(void *arg), void *arg, struct err *err);
+void stats_refresh_async(struct stats *s, int64_t table);
 
 /* External tables are not in the catalog, so queries supply their files. stats_peek() returns the result. */
 struct stats_source {

@@ -231,9 +231,10 @@ static void nobody_waits_for_a_silent_worker(void **state)
 	const struct stats_table *old = stats_get(f->stats, f->tables[0], version + 1);
 	assert_int_equal(old->version, version);
 	stats_put(f->stats, old);
-	assert_int_equal(stats_refresh(f->stats, f->tables[0], deadline_in(0), NULL, NULL, NULL),
-	                 0);
+	stats_refresh_async(f->stats, f->tables[0]);
 	struct err err = ERR_INIT;
+	assert_int_equal(stats_refresh(f->stats, f->tables[0], deadline_in(0), NULL, NULL, &err),
+	                 -ETIMEDOUT);
 	assert_int_equal(stats_refresh(f->stats, f->tables[0], deadline_in(50), NULL, NULL, &err),
 	                 -ETIMEDOUT);
 	/* Nor does the room, once the worker counts as gone. */

@@ -417,7 +417,7 @@ size_t wire_stop(struct wire *w, int64_t grace_ms)
 	for (struct wire_conn *c = w->head; c; c = c->next) {
 		(void)sql_connections_kill(w->connections, c->id, true);
 		(void)shutdown(c->io.fd, SHUT_RDWR);
-		killed++;
+		killed += c->busy; /* An idle connection may not have noticed its shutdown yet. */
 	}
 	wait_gone(w, LAST_WAIT_MS);
 	size_t left = w->open;

@@ -53,10 +53,13 @@ int sql_run_analyze(struct sql_session *s, const struct sql_statement *st, struc
 		return rc;
 	if (!s->server->stats)
 		return err_set(err, SQL_ERR(1105), "this front end keeps no statistics");
-	if (!st->async && await_compute_node(s, id, err) < 0)
-		return err->code;
 	struct err why = ERR_INIT;
-	rc = stats_refresh(s->server->stats, id, deadline_in(st->async ? 0 : ms), killed, s, &why);
+	if (st->async)
+		stats_refresh_async(s->server->stats, id);
+	else if (await_compute_node(s, id, err) < 0)
+		return err->code;
+	else
+		rc = stats_refresh(s->server->stats, id, deadline_in(ms), killed, s, &why);
 	if (rc == -ECANCELED)
 		return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
 	if (rc < 0)
