@@ -22,9 +22,9 @@ def test_any_column_prunes_without_another_download(lake):
 
 def test_many_manifests_are_downloaded_at_once(lake):
     table = lake.table("streamed", 200, manifest_files=1)
-    lake.store.delay = 1
+    lake.store.in_rounds = True
     manifests = lake.run(f"EXPLAIN SELECT amount FROM {table.name}").requests.manifests
-    lake.store.delay = 0
+    lake.store.in_rounds = False
     assert manifests.objects == 200 and manifests.rounds <= 6
 
 

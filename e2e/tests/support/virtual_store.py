@@ -78,6 +78,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         key, query = urllib.parse.unquote(url.path).strip("/"), dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         status, headers, body = self.server.reply(self.command, key, query, self.headers, sent)
+        if self.server.in_rounds:
+            self.server.await_end_of_round(key)
         if self.server.delay:
             time.sleep(self.server.delay)
         self.server.requests.append(Request(self.command, key, len(sent) + len(body), began, time.monotonic()))
@@ -98,11 +100,27 @@ class VirtualStore(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.url, self.delay, self.requests = f"http://127.0.0.1:{self.server_port}", 0.0, Requests()
         self.objects: dict[str, Object] = {}
+        self.in_rounds = False
+        self.requested: set[str] = set()
+        self.round_ended = threading.Event()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def put(self, key: str, body: bytes) -> str:
         self.objects[key] = Object(len(body), lambda first, end: body[first:end], zlib.crc32(body))
         return f"s3://{key}"
+
+    def await_end_of_round(self, key: str) -> None:
+        """Returns once the client has stopped requesting new objects. It counts polls, so a pause of this process does not end a round."""
+        self.requested.add(key)
+        ended, quiet_polls = self.round_ended, 0
+        while quiet_polls < 5:
+            before = len(self.requested)
+            if ended.wait(0.1):
+                return
+            quiet_polls = quiet_polls + 1 if len(self.requested) == before else 0
+        if self.round_ended is ended:
+            self.round_ended = threading.Event()
+        ended.set()
 
     def take(self) -> Requests:
         """Returns the requests since the last call."""

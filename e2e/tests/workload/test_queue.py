@@ -79,7 +79,10 @@ class Client(threading.Thread):
 
 @pytest.mark.long("limits")
 def test_many_clients_and_few_slots(engine):
-    work, clients, most = [], [], 0
+    work, clients = [], []
+    # Drained CNs make a queue form, however slowly the clients connect.
+    nodes = ",".join(map(str, draining(engine)))
+    assert drain(engine, nodes, seconds=600)[0] == 200
     for i in range(CLIENTS):
         table = ("local", "bucket")[i % 2]
         if i % 10 < 2:  # they hold the slots, behind which the others wait
@@ -87,16 +90,14 @@ def test_many_clients_and_few_slots(engine):
         else:
             work.append(((LOCAL if i % 2 else BUCKET) % (i % ROWS), right(i % ROWS)))
         clients.append(Client(engine, work[-1][0]))
-        if i % 20 == 0:
-            most = max(most, engine.load_document()["pending"])
-    while any(c.is_alive() for c in clients):
-        most = max(most, engine.load_document()["pending"])
-        time.sleep(0.2)
+    engine.wait("the queue fills", lambda: engine.load_document()["pending"] >= CLIENTS // 2, timeout=60)
+    assert drain(engine, nodes, seconds=0)[0] == 200
+    for client in clients:
+        client.join()
     failed = [c.error for c in clients if c.error]
     wrong = [(c.statement, c.rows) for c, (_, want) in zip(clients, work) if not c.error and c.rows != want]
-    print(f"{CLIENTS} clients at once, {len(failed)} failed, {len(wrong)} wrong, {most} waiting at most")
+    print(f"{CLIENTS} clients at once, {len(failed)} failed, {len(wrong)} wrong")
     assert not failed and not wrong, (failed[:3], wrong[:3])
-    assert most > 8, "nobody had to wait: the queue was not tried"
     assert at_once(engine) == {"be0": 1, "cn0": 1, "cn1": 1}, "a node ran more tasks than it has slots, or none"
     engine.wait("nothing is left", lambda: [engine.load_document()[k] for k in ("pending", "running", "required_slots")] == [0, 0, 0])
 
