@@ -3,11 +3,11 @@ from typing import NamedTuple
 
 
 class Part(NamedTuple):
-    subject: str  # completes "PART measures", in a section without current figures
+    subject: str  # completes "PART measures", in the help of run_parts.py
     command: str = ""  # by default PART_bench.py
 
 
-README = ["engine", "scan", "newnodes", "bi", "monthend", "monthend-large", "autoscaling", "analysts"]
+README = ["engine", "scan", "newnodes", "bi", "monthend", "monthend-large", "close", "cache", "autoscaling", "analysts"]
 PARTS = {
     "engine": Part("these workloads on local tables, relative to DuckDB."),
     "scan": Part("finance reports on 60 million rows in Iceberg, on a new CN and on a warm one, relative to DuckDB."),
@@ -27,8 +27,7 @@ PARTS = {
     "sorting": Part("the CPU time that a sort key adds to a write, and the rows that it lets a filter skip."),
     "load": Part("the latency and throughput of Routine Load.", "load_bench.py --only latency throughput"),
     "changes": Part("the statements of a month-end close, such as MERGE, UPDATE and DELETE, relative to DuckDB."),
-    "close": Part("the CPU time of postings, revaluations, allocations, restatements, exports and questions that are asked once,\n"
-                  "relative to DuckDB. `e2e/bench/close_bench.py --scale 10` runs them on ten times the rows."),
+    "close": Part("the CPU time of postings, revaluations, allocations, restatements, exports and questions that are asked once."),
     "upkeep": Part("commits, manifests and the compaction of an Iceberg table after 1,000 small MERGEs."),
     "failover": Part("how long writes pause when a zone is cut off."),
     "clickbench": Part("ClickBench's queries on generated rows, relative to DuckDB. Set `ROOST_CLICKBENCH` to a clone of ClickBench.",
@@ -52,9 +51,7 @@ PARTS = {
     "members": Part("reports on members of structs, relative to flat columns."),
     "views": Part("the delay and cost of an incremental refresh, and 100 concurrent tasks."),
     "policy": Part("the CPU time that a row access policy adds.", "policy_bench.py --rows 300000"),
-    "scaleout": Part("the time and throughput of short reports on up to eight CNs. A short report gains nothing from several CNs, so by\n"
-                     "default it [uses one](../design/engine.md#admission-control); further CNs serve further sessions.",
-                     "scaleout_bench.py ledger"),
+    "scaleout": Part("the time and throughput of short reports on up to eight CNs.", "scaleout_bench.py ledger"),
     "crowd": Part("1,000 simultaneous queries in little memory, small queries among them, and the weights of resource groups."),
     "catalog": Part("planning, commits and the FE's memory with 10,000 tables and a million rowsets."),
     "policies": Part("autoscaling policies in the simulator."),

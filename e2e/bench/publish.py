@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Publishes a report in docs/benchmarks, removes the figures of earlier minor releases, and copies the headline figures to the README.
+"""Publishes a report in docs/benchmarks, and copies the headline figures to the README.
 
-A section begins with the line `<!-- bench: PART RELEASE -->`, and ends at the next such line or at the end of its page. Without a
-release it has no figures. A report's `<details>` are not published. A picture beside the report goes to docs/images.
+A section begins with the line `<!-- bench: PART -->`, and ends at the next such line or at the end of its page. Its figures stay, with
+the release that they were measured on, until the part is published again. A report's `<details>` are not published. A picture beside
+the report goes to docs/images.
 """
 import argparse
 import pathlib
@@ -14,42 +15,32 @@ import headlines
 from parts import PARTS
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
-SECTION = re.compile(r"^<!-- bench: (?P<name>\S+) (?:(?P<release>\S+) )?-->\n## (?P<title>[^\n]*)\n(?P<body>.*?)(?=\n<!-- bench: |\Z)",
-                     re.M | re.S)
-
-
-def minor(release: str) -> str:
-    return release.rpartition(".")[0]
+SECTION = re.compile(r"^<!-- bench: (?P<name>\S+) -->\n## (?P<title>[^\n]*)\n(?:Release (?P<release>\S+)\.\n)?"
+                     r"(?P<body>.*?)(?=\n<!-- bench: |\Z)", re.M | re.S)
 
 
 def updated_page(page: str, reports: dict[str, str], release: str) -> str:
     """A report's headings move down one level."""
     def section(old: re.Match[str]) -> str:
         name = old["name"]
-        if name in reports:
-            report = re.sub(r"\n*<details>.*?</details>", "", reports[name], flags=re.S)
-            title, _, body = re.sub(r"^#", "##", report.strip(), flags=re.M).partition("\n")
-            return f"<!-- bench: {name} {release} -->\n{title}\n{body.strip()}\n"
-        if minor(old["release"] or "") == minor(release):
+        if name not in reports:
             return old[0]
-        return (f"<!-- bench: {name} -->\n## {old['title']}\n"
-                f"Not measured on this release. `make bench PART={name}` measures {PARTS[name].subject}\n")
+        report = re.sub(r"\n*<details>.*?</details>", "", reports[name], flags=re.S)
+        title, _, body = re.sub(r"^#", "##", report.strip(), flags=re.M).partition("\n")
+        return f"<!-- bench: {name} -->\n{title}\nRelease {release}.\n{body.strip()}\n"
     return SECTION.sub(section, page)
 
 
 def updated_files(reports: dict[str, str]) -> dict[pathlib.Path, str]:
-    index, readme = REPO / "docs/benchmarks.md", REPO / "README.md"
-    if reports:
-        release = re.findall(r'ROOST_VERSION "(.*)"', (REPO / "lib/base/version.h").read_text())[0]
-    else:  # A minor release's figures stay, under its number, until the next one has a report.
-        release = re.findall(r"Roost (\d+\.\d+)", index.read_text())[0] + ".0"
+    readme = REPO / "README.md"
+    release = re.findall(r'ROOST_VERSION "(.*)"', (REPO / "lib/base/version.h").read_text())[0]
     pages = {path: updated_page(path.read_text(), reports, release) for path in sorted(REPO.glob("docs/benchmarks/*.md"))}
     sections = [(path.relative_to(REPO), found) for path, text in pages.items() for found in SECTION.finditer(text)]
     if unpaired := PARTS.keys() ^ {found["name"] for _, found in sections}:
         sys.exit(f"bench: parts.py and the sections of docs/benchmarks differ in: {', '.join(sorted(unpaired))}")
-    measured = {found["name"]: headlines.Section(path, found["title"], found["body"]) for path, found in sections if found["release"]}
-    return pages | {index: re.sub(r"Roost \d+\.\d+", f"Roost {minor(release)}", index.read_text()),
-                    readme: headlines.updated_readme(readme.read_text(), measured)}
+    measured = {found["name"]: headlines.Section(path, *found.group("title", "release", "body"))
+                for path, found in sections if found["release"]}
+    return pages | {readme: headlines.updated_readme(readme.read_text(), measured)}
 
 
 def main() -> None:

@@ -24,7 +24,8 @@ def run(name: str) -> bool:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     epilog="\n".join(f"{name} measures {part.subject}" for name, part in PARTS.items()))
     parser.add_argument("parts", nargs="?", help="separated by commas; by default all that are published")
     parser.add_argument("--no-build", action="store_true", help="uses the programs in build/ as they are")
     args = parser.parse_args()

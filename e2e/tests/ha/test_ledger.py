@@ -1,6 +1,6 @@
 """Three FEs and three BEs under faults: no write is rejected, lost or doubled, and no read is stale.
 
-ROOST_FAULTS sets the number of faults. With -s the tests print the figures of docs/benchmarks/faults.md.
+ROOST_FAULTS sets the number of faults. With -s the tests print their figures.
 """
 
 import itertools

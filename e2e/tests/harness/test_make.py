@@ -4,6 +4,7 @@ import importlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -105,16 +106,21 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
 def test_bench_publishes_a_report_without_its_details(monkeypatch):
     monkeypatch.syspath_prepend(REPO / "e2e/bench")
     report = "# A\n\nmean\n\n<details>\n\nrows\n\n</details>\n\nworst\n\n<details>\nlocks\n</details>\n"
-    other = "\n<!-- bench: b 1.2.0 -->\n## B\nkept\n"
+    other = "\n<!-- bench: b -->\n## B\nRelease 1.1.9.\nkept\n"
     page = importlib.import_module("publish").updated_page("<!-- bench: a -->\n## Old\nold\n" + other, {"a": report}, "1.2.3")
-    assert page == "<!-- bench: a 1.2.3 -->\n## A\nmean\n\nworst\n" + other
+    assert page == "<!-- bench: a -->\n## A\nRelease 1.2.3.\nmean\n\nworst\n" + other
 
 
-def test_bench_removes_the_figures_of_an_earlier_minor_release(monkeypatch):
+def test_bench_keeps_the_figures_of_other_parts_with_their_release(monkeypatch):
     monkeypatch.syspath_prepend(REPO / "e2e/bench")
-    page = importlib.import_module("publish").updated_page("<!-- bench: json 1.1.9 -->\n## JSON\n4711 ms\n", {}, "1.2.0")
-    assert page.startswith("<!-- bench: json -->\n## JSON\nNot measured on this release. `make bench PART=json` measures")
-    assert "4711" not in page
+    report = "# Close\nThe journal has 6,000 rows.\n| Geometric mean | | | | 0.51 | 0.7 |\n| Worst | | | | 1.23 | 2 |\n"
+    publish = importlib.import_module("publish")
+    changed = {path.name: text for path, text in publish.updated_files({"close": report}).items() if text != path.read_text()}
+    assert set(changed) == {"loading.md", "README.md"}
+    old, new = (set(text.splitlines()) for text in ((REPO / "README.md").read_text(), changed["README.md"]))
+    assert all("#steps-of-a-close" in line or "#close)" in line for line in old ^ new)
+    (release,) = re.findall(r"## Close\nRelease (\S+)\.", changed["loading.md"])
+    assert f"| 0.51 (CPU time); the worst step 1.23 | {release} |" in changed["README.md"]
 
 
 def test_lint_rejects_a_comment_that_names_a_missing_file(monkeypatch):

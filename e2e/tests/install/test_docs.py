@@ -46,7 +46,7 @@ def test_the_references_are_current():
     assert done.returncode == 0, done.stderr
 
 
-def test_the_figures_are_of_this_release_and_the_readme_repeats_them():
+def test_the_readme_repeats_the_published_figures():
     done = subprocess.run([sys.executable, ROOT / "e2e/bench/publish.py", "--check"], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
 
