@@ -4,6 +4,7 @@ kind: Kustomization
 resources:
 - crds/starrocks.com_starrocksclusters.yaml
 - crds/starrocks.com_starrockswarehouses.yaml
+- crds/roost.io_roostbackendpools.yaml
 - crds/roost.io_roostbackups.yaml
 - crds/roost.io_roostrestores.yaml
 - crds/roost.io_roostscheduledbackups.yaml

@@ -211,6 +211,12 @@ rules:
   resources: [events]
   verbs: [list, create, patch]
 - apiGroups: [roost.io]
+  resources: [roostbackendpools]
+  verbs: [list, watch]
+- apiGroups: [roost.io]
+  resources: [roostbackendpools/status]
+  verbs: [patch]
+- apiGroups: [roost.io]
   resources: [roostbackups]
   verbs: [list, watch, create, delete]
 - apiGroups: [roost.io]
@@ -474,6 +480,7 @@ spec:
         - --volume-name-with-hash=true
         - --leader-elect
         - --backups
+        - --backend-pools
         - --sql-objects
         - --scaler-url=http://roost-scaler.roost-system.svc:9091
         - --scaler-token-file=/etc/roost/scaler/token

@@ -183,6 +183,7 @@ static int start_observing(struct program *p, struct err *err)
 		                                  .n = p->flags.namespaces.n,
 		                                  .backups = p->flags.backups,
 		                                  .sql_objects = p->flags.sql_objects,
+		                                  .backend_pools = p->flags.backend_pools,
 		                                  .idle_ms = p->flags.watch_idle_s * 1000 };
 	p->queue = observe_queue_new();
 	p->store = observe_store_new(changed, p);
@@ -224,6 +225,7 @@ static int start_writing(struct program *p, struct err *err)
 		.conf = p->conf,
 		.resources = p->resources,
 		.backups = p->flags.backups,
+		.backend_pools = p->flags.backend_pools,
 		.fe = p->fe,
 		.watches = p->watches,
 		.nodes = p->nodes,

@@ -24,6 +24,7 @@ operator:
   volumeNameWithHash: true
   denyList: ""
   backups: true                    # reconcile RoostBackup, RoostScheduledBackup and RoostRestore
+  backendPools: true               # let RoostBackendPools set the BE count
   sqlObjects: true                 # reconcile RoostDatabase, RoostRole and RoostUser
   feSslMode: ""                    # DISABLED, PREFERRED or REQUIRED: unverified TLS to clusters without spec.tls
   # More of its environment: KUBE_STARROCKS_UNSUPPORTED_ENVS "A,B" keeps these out of the pods, as upstream's does.

@@ -28,6 +28,7 @@ static void usage(FILE *to)
 	      "  --scaler-account NS/NAME        the ServiceAccount that gets a Role for each "
 	      "cluster\n"
 	      "  --backups                       reconcile the backup resources of roost.io\n"
+	      "  --backend-pools                 let RoostBackendPools set the BE count\n"
 	      "  --sql-objects                   reconcile RoostDatabase, RoostRole and RoostUser\n"
 	      "  --scaler-ca-file FILE           CA of an https scaler URL\n"
 	      "  --fe-ssl-mode MODE              DISABLED, PREFERRED or REQUIRED, without "
@@ -156,6 +157,8 @@ static int take_flag(struct flags *f, int which, const char *name)
 		return -EINVAL;
 	case 'b':
 		return take_bool(optarg, name, &f->backups);
+	case 'B':
+		return take_bool(optarg, name, &f->backend_pools);
 	case 'o':
 		return take_bool(optarg, name, &f->sql_objects);
 	case 'z':
@@ -183,6 +186,7 @@ int act_parse_flags(int argc, char **argv, struct flags *f)
 		{ "scaler-account", required_argument, NULL, 'a' },
 		{ "fe-ssl-mode", required_argument, NULL, 'f' },
 		{ "backups", optional_argument, NULL, 'b' },
+		{ "backend-pools", optional_argument, NULL, 'B' },
 		{ "sql-objects", optional_argument, NULL, 'o' },
 		{ "watch-idle-seconds", required_argument, NULL, 'i' },
 		{ "watch-nodes", required_argument, NULL, 'w' },

@@ -15,7 +15,7 @@ struct flags {
 	char *dns_suffix;
 	int64_t watch_idle_s;
 	names_t namespaces, denied;
-	bool volume_hash, leader_elect, backups, sql_objects;
+	bool volume_hash, leader_elect, backups, sql_objects, backend_pools;
 };
 
 /* 0, or the exit code plus one. */

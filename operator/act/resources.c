@@ -13,7 +13,7 @@ static const char FAILING[] = "roost_backup_schedules_failing";
 /* BURST_MS lets resources that are applied together arrive together. */
 enum { BURST_MS = 200, BUSY_MS = 1000, RETRY_MS = 5000, STARTUP_MS = 30000 };
 enum { THREADS_MAX = 8, KINDS_MAX = 4 };
-enum aspect { SCHEDULES, JOBS, CONTINUOUS, SQL_OBJECTS, USERS, ASPECTS };
+enum aspect { SCHEDULES, JOBS, CONTINUOUS, SQL_OBJECTS, USERS, BACKEND_POOLS, ASPECTS };
 
 static const struct {
 	const char *prefix; /* of the key */
@@ -37,6 +37,8 @@ static const struct {
 	                             &OBSERVE_RESTORE_KIND },
 	                  .own = 3, .edits = 3 },
 	[USERS] = { "users:", act_reconcile_users, .threads = THREADS_MAX / 2 },
+	[BACKEND_POOLS] = { "pools:", act_reconcile_backend_pools,
+	                    .kinds = { &OBSERVE_BACKEND_POOL_KIND }, .own = 1, .edits = 1 },
 };
 
 struct task {

@@ -1,6 +1,6 @@
 /* Reconciles the roost.io resources through the cluster controller's queue.
  *
- * A cluster has a key for each aspect: schedules, backup jobs, the continuous backup, SQL objects and users. A worker hands a key whose
+ * A cluster has a key for each aspect: schedules, backup jobs, the continuous backup, SQL objects, users and BE pools. A worker hands a key whose
  * reconciliation calls the FE to a thread of its own, so a slow FE or a long backup delays no cluster. Thread: safe. */
 #ifndef ROOST_OPERATOR_ACT_RESOURCES_H
 #define ROOST_OPERATOR_ACT_RESOURCES_H

@@ -22,6 +22,7 @@ void act_reconcile_schedules(struct act_pass *p);
 void act_reconcile_jobs(struct act_pass *p);
 void act_reconcile_continuous(struct act_pass *p);
 void act_reconcile_sql_objects(struct act_pass *p);
+void act_reconcile_backend_pools(struct act_pass *p);
 void act_reconcile_users(struct act_pass *p);
 
 json_t *act_pass_list(const struct act_pass *p, const struct kube_kind *kind); /* borrowed */

@@ -9,6 +9,7 @@
 #include "lib/data/pool.h"
 #include "lib/kube/login.h"
 #include "operator/observe/metrics.h"
+#include "operator/act/backend_pool.h"
 #include "operator/act/lost_nodes.h"
 #include "operator/act/problems.h"
 #include "operator/act/run_priv.h"
@@ -229,6 +230,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 		json_object_set_new(world, "keda", keda);
 	act_add_warnings(w, world);
 	act_keep_restore(w, key, world);
+	act_add_backend_pool(&w->r->config, key, world);
 	act_resources_add_backup(w->r->resources, key, world);
 	if (act_any_fe_ready(world) && !m->deleting)
 		*ret_target = act_target(w->r, m, world);

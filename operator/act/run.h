@@ -24,7 +24,7 @@ struct act_config {
 	struct observe_store *store;
 	struct observe_conf *conf;
 	struct observe_resources *resources;
-	bool backups; /* --backups */
+	bool backups, backend_pools; /* The flags of these names. */
 	struct act_fe *fe;
 	struct observe_watches *watches;
 	struct observe_nodes *nodes; /* NULL: machines are not watched */

@@ -18,6 +18,7 @@ const struct kube_kind OBSERVE_SCHEDULE_KIND = { API, "RoostScheduledBackup",
 const struct kube_kind OBSERVE_DATABASE_KIND = { API, "RoostDatabase", "roostdatabases" };
 const struct kube_kind OBSERVE_ROLE_KIND = { API, "RoostRole", "roostroles" };
 const struct kube_kind OBSERVE_USER_KIND = { API, "RoostUser", "roostusers" };
+const struct kube_kind OBSERVE_BACKEND_POOL_KIND = { API, "RoostBackendPool", "roostbackendpools" };
 
 struct entry {
 	char *text; /* a tenth of the parsed object's size; NULL: deleted by this operator */
@@ -50,10 +51,10 @@ typedef VEC(struct change) changes_t;
 
 struct kube_ref observe_resource_ref(const json_t *resource)
 {
-	static const struct kube_kind *const kinds[] = { &OBSERVE_BACKUP_KIND,
-		                                         &OBSERVE_RESTORE_KIND,
-		                                         &OBSERVE_DATABASE_KIND, &OBSERVE_ROLE_KIND,
-		                                         &OBSERVE_USER_KIND };
+	static const struct kube_kind *const kinds[] = {
+		&OBSERVE_BACKUP_KIND, &OBSERVE_RESTORE_KIND, &OBSERVE_DATABASE_KIND,
+		&OBSERVE_ROLE_KIND,   &OBSERVE_USER_KIND,    &OBSERVE_BACKEND_POOL_KIND
+	};
 	const struct kube_kind *kind = &OBSERVE_SCHEDULE_KIND;
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
 		kind = data_is(resource, "kind", kinds[i]->kind) ? kinds[i] : kind;

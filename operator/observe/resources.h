@@ -7,7 +7,7 @@
 #include "lib/kube/watch.h"
 
 extern const struct kube_kind OBSERVE_BACKUP_KIND, OBSERVE_RESTORE_KIND, OBSERVE_SCHEDULE_KIND,
-	OBSERVE_DATABASE_KIND, OBSERVE_ROLE_KIND, OBSERVE_USER_KIND;
+	OBSERVE_DATABASE_KIND, OBSERVE_ROLE_KIND, OBSERVE_USER_KIND, OBSERVE_BACKEND_POOL_KIND;
 
 /* Of a resource of these kinds; borrows from it. */
 struct kube_ref observe_resource_ref(const json_t *resource);

@@ -11,7 +11,7 @@
 
 #include "lib/kube/watch.h"
 
-enum { OBSERVE_WATCHES_MAX = 1500 };
+enum { OBSERVE_WATCHES_MAX = 1560 };
 
 struct observe_store;
 typedef void (*observe_changed_fn)(void *arg, const char *key); /* key: "namespace/name" */

@@ -14,7 +14,8 @@ static const struct {
 	const struct kube_kind *kind;
 	/* optional: its CRD may be missing; spare: a cluster may do without, so that we need not be allowed to read it */
 	bool labelled, metadata_only, optional, spare;
-	bool backups, sql_objects; /* a roost.io kind, watched with one of these flags */
+	/* A roost.io kind is watched with one of these flags. */
+	bool backups, sql_objects, backend_pools;
 } collections[] = {
 	{ .kind = &KUBE_CLUSTER },
 	{ .kind = &KUBE_WAREHOUSE, .optional = true },
@@ -35,6 +36,7 @@ static const struct {
 	{ .kind = &OBSERVE_DATABASE_KIND, .sql_objects = true },
 	{ .kind = &OBSERVE_ROLE_KIND, .sql_objects = true },
 	{ .kind = &OBSERVE_USER_KIND, .sql_objects = true },
+	{ .kind = &OBSERVE_BACKEND_POOL_KIND, .backend_pools = true },
 };
 enum {
 	KINDS = ARRAY_LEN(collections),
@@ -189,13 +191,15 @@ static bool should_stop(void *arg)
 
 static bool is_resource(unsigned number)
 {
-	return collections[number % KINDS].backups || collections[number % KINDS].sql_objects;
+	return collections[number % KINDS].backups || collections[number % KINDS].sql_objects ||
+	       collections[number % KINDS].backend_pools;
 }
 
 static bool is_wanted(const struct observe_watches_config *config, unsigned number)
 {
 	return !is_resource(number) || (config->backups && collections[number % KINDS].backups) ||
-	       (config->sql_objects && collections[number % KINDS].sql_objects);
+	       (config->sql_objects && collections[number % KINDS].sql_objects) ||
+	       (config->backend_pools && collections[number % KINDS].backend_pools);
 }
 
 /* Of the kinds that a step must not be without. */

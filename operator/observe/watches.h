@@ -19,8 +19,8 @@ struct observe_watches_config {
 	struct observe_store *store;
 	struct observe_conf *conf;
 	struct observe_resources *resources;
-	bool backups, sql_objects; /* which of the roost.io kinds are watched */
-	int64_t idle_ms;           /* of a watch; 0: the library's */
+	bool backups, sql_objects, backend_pools; /* which of the roost.io kinds are watched */
+	int64_t idle_ms;                          /* of a watch; 0: the library's */
 };
 
 struct observe_watches;

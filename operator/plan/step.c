@@ -214,6 +214,7 @@ static void run_passes(struct step *s, struct model_cluster *m)
 	step_sql_user(s);
 	step_queue(s);
 	step_not_built(s);
+	step_pause_misdirected(s);
 	step_collect_copies(s);
 	/* Last of all that writes: it takes away what the others said. */
 	step_pause(s);

@@ -26,6 +26,7 @@
  * warehouse_pods [pod]: those of the cluster's warehouses, while TLS changes its mode.
  * unkept: what the server dropped of the last status, absent when it kept all.
  * backup {message, overdue}: a backup that has failed or is late; {unknown}: the backups have not been reviewed yet.
+ * backend_pool {replicas}: the cluster's RoostBackendPool; {unknown}: that kind is not listed.
  * handover_ms: for how long plans have asked for another leader; absent while they do not.
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.
  * The plan (JSON): writes [{verb: create|apply|delete|cost|drain|detach|taints|annotate|scaler_secret, kind, name, …}], intents [{do, …}] for observe/,

@@ -244,6 +244,14 @@ capabilities: {drop: [ALL]}
 - apiGroups: [""]
   resources: [events]
   verbs: [list, create, patch]
+{{- if .Values.operator.backendPools }}
+- apiGroups: [roost.io]
+  resources: [roostbackendpools]
+  verbs: [list, watch]
+- apiGroups: [roost.io]
+  resources: [roostbackendpools/status]
+  verbs: [patch]
+{{- end }}
 {{- if .Values.operator.backups }}
 - apiGroups: [roost.io]
   resources: [roostbackups]

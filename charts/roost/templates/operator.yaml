@@ -48,6 +48,9 @@ spec:
         {{- if .Values.operator.backups }}
         - --backups
         {{- end }}
+        {{- if .Values.operator.backendPools }}
+        - --backend-pools
+        {{- end }}
         {{- if .Values.operator.sqlObjects }}
         - --sql-objects
         {{- end }}

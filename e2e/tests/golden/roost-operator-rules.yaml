@@ -158,6 +158,19 @@
 - apiGroups:
   - roost.io
   resources:
+  - roostbackendpools
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - roost.io
+  resources:
+  - roostbackendpools/status
+  verbs:
+  - patch
+- apiGroups:
+  - roost.io
+  resources:
   - roostbackups
   verbs:
   - list

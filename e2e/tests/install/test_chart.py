@@ -61,7 +61,8 @@ def test_named_namespaces_get_roles_and_no_cluster_role(cluster):
 def test_crds_are_kept_on_uninstall(cluster):
     crds = [d for d in template() if d["kind"] == "CustomResourceDefinition"]
     assert {d["spec"]["names"]["kind"] for d in crds} == {"StarRocksCluster", "StarRocksWarehouse", "RoostBackup", "RoostRestore",
-                                                         "RoostScheduledBackup", "RoostDatabase", "RoostRole", "RoostUser"}
+                                                         "RoostScheduledBackup", "RoostDatabase", "RoostRole", "RoostUser",
+                                                         "RoostBackendPool"}
     for crd in crds:
         assert crd["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
 

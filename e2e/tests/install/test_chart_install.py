@@ -58,7 +58,7 @@ def test_one_command_installs_the_crds_and_a_cluster(tmp_path, each_helm):
         restored = plane.get("src", "roost")
         assert (restored["metadata"]["uid"], restored["spec"]) == (first["metadata"]["uid"], first["spec"])
         helm(plane, "uninstall", "roost")
-        assert not plane.get("src")["items"] and len(plane.get("crds")["items"]) == 8
+        assert not plane.get("src")["items"] and len(plane.get("crds")["items"]) == 9
 
 
 @pytest.mark.long("packages")
@@ -115,7 +115,7 @@ def eks(**values):
 @pytest.mark.parametrize("flags", [[], ["--include-crds"], ["--include-crds", "--set=crds.preinstall=true"]])
 def test_an_offline_rendering_has_each_crd_once(flags):
     """A pipeline that prunes would delete a missing one, and with it every cluster."""
-    assert template("--set=crds.install=true,cluster.enabled=true", *flags).count("\nkind: CustomResourceDefinition\n") == 8
+    assert template("--set=crds.install=true,cluster.enabled=true", *flags).count("\nkind: CustomResourceDefinition\n") == 9
 
 
 @pytest.mark.parametrize("registry", ["", "registry.example.com/team"])

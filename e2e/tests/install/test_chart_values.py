@@ -137,7 +137,7 @@ def test_the_operator_has_no_right_for_what_is_turned_off():
         return {(resource, verb) for doc in docs if doc["metadata"]["name"].startswith("roost-operator") for rule in doc.get("rules", [])
                 for resource in rule["resources"] for verb in rule["verbs"] if resource.startswith(("roost", "role", "leases"))}
 
-    assert not resources("operator.backups", "operator.sqlObjects", "operator.leaderElect", "scaler.enabled")
+    assert not resources("operator.backups", "operator.backendPools", "operator.sqlObjects", "operator.leaderElect", "scaler.enabled")
     assert {verb for resource, verb in resources("operator.backups") if "backup" in resource or "restore" in resource} == {"list", "watch"}
     assert ("roostusers", "list") in resources() - resources("operator.sqlObjects")
 

@@ -78,7 +78,9 @@ class Site:
             return True
         began = time.monotonic()
         wait_until(f"kubectl get shows {columns}", shown, PROMISED_S, every=1)
-        assert time.monotonic() - began < PROMISED_S
+        took = time.monotonic() - began
+        print(f"{columns} after {took:.0f} s")
+        assert took < PROMISED_S
 
     def message(self, kind):
         return condition(self.plane, self.namespace, kind)["message"]

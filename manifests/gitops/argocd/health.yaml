@@ -43,3 +43,4 @@ data:
   resource.customizations.health.roost.io_RoostDatabase: *ready
   resource.customizations.health.roost.io_RoostRole: *ready
   resource.customizations.health.roost.io_RoostUser: *ready
+  resource.customizations.health.roost.io_RoostBackendPool: *ready

@@ -1,5 +1,6 @@
 #include <errno.h>
 
+#include "operator/model/autoscaler.h"
 #include "operator/plan/step_for_tests.h"
 
 #define HPA "HorizontalPodAutoscaler"
@@ -242,7 +243,31 @@ static void an_autoscaler_of_a_stateful_set_is_reported(void **state)
 		_cleanup_json_ json_t *plan = plan_of(w);
 		assert_string_equal(condition(plan, "ScalingFailed", "reason"), cases[i].reason);
 		assert_null(write_of(plan, "delete", "ScaledObject"));
+		assert_null(write_of(plan, "annotate", HPA));
 	}
+}
+
+static void a_scaled_object_of_pods_with_data_is_paused(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_keda();
+	json_t *own = autoscaler(w, "ScaledObject", "own", "{}");
+	data_set(own, "metadata.uid", json_string("o"));
+	data_set(own, "spec.scaleTargetRef", parse("{\"kind\":\"StatefulSet\",\"name\":\"c-be\"}"));
+	data_set(w, "objects.StatefulSet/c-be.metadata.name", json_string("c-be"));
+	_cleanup_json_ json_t *foreign = plan_of(w);
+	assert_null(write_of(foreign, "annotate", "ScaledObject"));
+
+	data_set(w, "objects.StatefulSet/c-be.metadata.ownerReferences",
+	         parse("[{\"uid\":\"u\"}]"));
+	_cleanup_json_ json_t *ours = plan_of(w);
+	assert_string_equal(data_text(write_of(ours, "annotate", "ScaledObject"), "key"),
+	                    MODEL_PAUSED);
+
+	data_set(own, "metadata.annotations", json_pack("{s:s}", MODEL_PAUSED, "true"));
+	_cleanup_json_ json_t *paused = plan_of(w);
+	assert_null(write_of(paused, "annotate", "ScaledObject"));
+	assert_non_null(strstr(condition(paused, "ScalingFailed", "message"), "kept paused"));
 }
 
 static void failures_are_reported(void **state)
@@ -419,6 +444,7 @@ int main(void)
 		cmocka_unit_test(one_trigger_that_only_is_carried_out),
 		cmocka_unit_test(only_a_step_up_that_the_hpa_ignores_raises_the_minimum),
 		cmocka_unit_test(an_owner_that_cannot_work_is_reported),
+		cmocka_unit_test(a_scaled_object_of_pods_with_data_is_paused),
 		cmocka_unit_test(failures_are_reported),
 		cmocka_unit_test(only_a_measured_trigger_holds_its_peak),
 		cmocka_unit_test(a_lasting_failure_of_our_scaled_object_is_degraded),

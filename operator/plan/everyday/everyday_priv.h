@@ -64,6 +64,8 @@ int64_t step_notice_left_ms(const struct step *s, const json_t *pod);
 bool step_is_needless_replacement(const struct step *s, const json_t *pod);
 /* Before the roles (scale_owner.c). If the autoscaler targets the Deployment, m takes its count from there. */
 void step_find_autoscaler(struct step *s, struct model_cluster *m);
+/* Pauses each ScaledObject on the StatefulSet of the FEs or BEs, because its scale-in would skip the decommission. */
+void step_pause_misdirected(struct step *s);
 void step_scaling_conditions(struct step *s, json_t *list);
 /* Degraded, if the operator's ScaledObject keeps failing. list: the conditions above. */
 void step_scaling_trouble(struct step *s, const json_t *list);

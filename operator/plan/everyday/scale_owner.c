@@ -20,6 +20,27 @@ void step_find_autoscaler(struct step *s, struct model_cluster *m)
 		m->part[MODEL_CN].replicas = live;
 }
 
+void step_pause_misdirected(struct step *s)
+{
+	const char *key = NULL;
+	json_t *object = NULL;
+	json_object_foreach(json_object_get(s->world, "objects"), key, object)
+	{
+		const char *set = data_text(object, "spec.scaleTargetRef.name");
+		if (!data_is(object, "kind", KUBE_SCALED_OBJECT.kind) ||
+		    !data_is(object, "spec.scaleTargetRef.kind", "StatefulSet") ||
+		    str_ends(str_of(set), "-cn") || model_pause_of(object).by ||
+		    !step_is_ours(s, step_live_kind(s, "StatefulSet", set)))
+			continue;
+		json_array_append_new(s->writes,
+		                      json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "verb",
+		                                "annotate", "kind", KUBE_SCALED_OBJECT.kind, "name",
+		                                data_text(object, "metadata.name"), "uid",
+		                                data_text(object, "metadata.uid"), "key",
+		                                MODEL_PAUSED, "value", "true"));
+	}
+}
+
 static char *title_of(const json_t *object)
 {
 	return xasprintf("%s %s", data_text(object, "kind"), data_text(object, "metadata.name"));
@@ -60,11 +81,10 @@ static void add_misdirected(const struct step *s, json_t *list)
 	                       "target the %s",
 	                       title, set,
 	                       s->m->warehouse ? "StarRocksWarehouse" : "StarRocksCluster")
-	        : json_sprintf(
-			  "%s targets the StatefulSet %s and removes pods that hold data, which "
-			  "the operator starts again; delete it. BEs scale with "
-			  "starRocksBeSpec.roostAutoscaling",
-			  title, set));
+	        : json_sprintf("%s targets the StatefulSet %s, whose pods hold data%s; delete it. "
+	                       "To scale BEs, create one that targets a RoostBackendPool",
+	                       title, set,
+	                       model_pause_of(object).by ? ", so it is kept paused" : ""));
 }
 
 /* KEDA writes its status before it creates the HPA. */

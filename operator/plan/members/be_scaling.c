@@ -2,9 +2,13 @@
  *
  * spec.starRocksBeSpec.replicas is the least, roostAutoscaling.maxReplicas the most; in between stays the highest number
  * that the scaler ever kept asking for (observe/wish.h), which the status remembers (scaledTo). Whoever wants fewer again lowers maxReplicas, or
- * takes roostAutoscaling away: then backends leave as they always do, one by one and empty. */
+ * takes roostAutoscaling away: then backends leave as they always do, one by one and empty.
+ *
+ * A RoostBackendPool raises the number too, and lowers it again in that way. */
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
+
+enum { UNLISTED_AGAIN_MS = 30000 };
 
 /* What was raised before. Without a status of ours (a CR made anew around its pods) what runs counts. */
 static int64_t raised_before(const struct step *s)
@@ -14,13 +18,12 @@ static int64_t raised_before(const struct step *s)
 	                          : step_live_replicas(s, MODEL_BE, 0);
 }
 
-void step_scale_backends(struct step *s, struct model_cluster *m)
+static void follow_scaler(struct step *s, struct model_part *part)
 {
-	struct model_part *part = &m->part[MODEL_BE];
 	const json_t *scaling = data_get(part->spec, "roostAutoscaling");
 	const json_t *wish = json_object_get(s->world, "wanted_be");
 	int64_t max = data_get_int(scaling, "maxReplicas", 0);
-	if (!part->present || !json_is_object(scaling) || !data_get_bool(scaling, "enabled", true))
+	if (!json_is_object(scaling) || !data_get_bool(scaling, "enabled", true))
 		return;
 	int64_t before = raised_before(s), n = before;
 	if (s->now_ms - data_get_int(wish, "at_ms", 0) <= STEP_WISH_FRESH_MS &&
@@ -40,4 +43,35 @@ void step_scale_backends(struct step *s, struct model_cluster *m)
 	}
 	if (n > part->replicas)
 		part->replicas = n;
+}
+
+/* The status remembers the pool's count, so that no BE leaves while a new operator has yet to list the pools. */
+static void follow_pool(struct step *s, struct model_part *part)
+{
+	const json_t *pool = json_object_get(s->world, "backend_pool");
+	const int64_t before = data_get_int(s->m->cr, "status.starRocksBeStatus.poolReplicas", 0);
+	const bool unknown = data_get_bool(pool, "unknown", false);
+	const int64_t n = unknown ? before : data_get_int(pool, "replicas", 0);
+	const int64_t from = before > part->replicas ? before : part->replicas;
+	const int64_t to = n > part->replicas ? n : part->replicas;
+	s->members.pool_replicas = n;
+	/* An empty listing causes no reconciliation. */
+	if (unknown && before > 0)
+		step_requeue(s, UNLISTED_AGAIN_MS);
+	if (from != to)
+		step_event(s, "Normal", "BackendPoolScaled",
+		           "the BE count changes from %lld to %lld: %s", (long long)from,
+		           (long long)to,
+		           pool ? "the RoostBackendPool was scaled"
+		                : "no RoostBackendPool is left");
+	part->replicas = to;
+}
+
+void step_scale_backends(struct step *s, struct model_cluster *m)
+{
+	struct model_part *part = &m->part[MODEL_BE];
+	if (!part->present)
+		return;
+	follow_scaler(s, part);
+	follow_pool(s, part);
 }

@@ -108,10 +108,41 @@ static void without_a_status_what_runs_counts(void **state)
 	assert_string_equal(data_get_str(less, "intents.0.do"), "decommission");
 }
 
+static void a_pool_scales_both_ways_above_the_spec(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *pool;
+		int shall, remembered;
+		const char *intent;
+	} cases[] = {
+		{ "{\"replicas\":6}", 6, 6, "" },
+		{ "{\"unknown\":true}", 4, 4, "" },
+		{ "{\"replicas\":0}", 4, 0, "decommission" },
+		{ "null", 4, 0, "decommission" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = settled(4, 0);
+		data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(3));
+		data_set(w, "cr.status.starRocksBeStatus.poolReplicas", json_integer(4));
+		data_set(w, "backend_pool", json_loads(cases[i].pool, JSON_DECODE_ANY, NULL));
+		set_fe(w, 100,
+		       "{\"replication\":1,\"backends\":["
+		       "{\"host\":\"c-be-0.x\",\"port\":9050,\"alive\":true,\"tablets\":5},"
+		       "{\"host\":\"c-be-3.x\",\"port\":9050,\"alive\":true,\"tablets\":5}]}");
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_int_equal(shall(w, plan), cases[i].shall);
+		assert_int_equal(data_get_int(plan, "status.starRocksBeStatus.poolReplicas", 0),
+		                 cases[i].remembered);
+		assert_string_equal(data_text(plan, "intents.0.do"), cases[i].intent);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_up),
+		cmocka_unit_test(a_pool_scales_both_ways_above_the_spec),
 		cmocka_unit_test(what_was_raised_is_remembered),
 		cmocka_unit_test(without_a_status_what_runs_counts),
 	};

@@ -230,6 +230,8 @@ void step_members_status(struct step *s, json_t *status)
 		json_object_set_new(be, "decommission", TAKE_PTR(s->members.decommission));
 	if (be && s->members.be_scaled > 0)
 		json_object_set_new(be, "scaledTo", json_integer(s->members.be_scaled));
+	if (be && s->members.pool_replicas > 0)
+		json_object_set_new(be, "poolReplicas", json_integer(s->members.pool_replicas));
 	if (cn)
 		json_object_set_new(cn, "desiredReplicas", json_integer(step_report_cn_count(s)));
 	if (cn && s->members.last_scale >= 0)

@@ -13,9 +13,10 @@ struct step_members {
 	int64_t want_tables_on; /* the id of a BE whose drain is slow; 0: none */
 	/* Parts of the status, until step_members_status(): backends and compute nodes on their way out. */
 	json_t *decommission, *drain;
-	json_t *observers;  /* likewise, until step_extras_status() */
-	int64_t be_scaled;  /* what the signal raised the backends to; 0: nothing */
-	int64_t last_scale; /* -1: no autoscaler's number is known */
+	json_t *observers;     /* likewise, until step_extras_status() */
+	int64_t be_scaled;     /* what the signal raised the backends to; 0: nothing */
+	int64_t pool_replicas; /* The count of the RoostBackendPool, or 0. */
+	int64_t last_scale;    /* -1: no autoscaler's number is known */
 };
 
 const json_t *step_pod_named(const struct step *s, const char *name);
@@ -54,7 +55,7 @@ int64_t step_stray_backend(const struct step *s);
 /* Backends that hold no tablets any more, or were never there: whether the BE set may go. */
 bool step_be_removable(struct step *s);
 void step_ghosts(struct step *s);
-/* Backends that the scaler asks for: m's number rises, and never falls by it (be_scaling.c); before the roles. */
+/* Backends that the scaler or a RoostBackendPool asks for: m's number rises (be_scaling.c); before the roles. */
 void step_scale_backends(struct step *s, struct model_cluster *m);
 /* What the FE says runs on the node of this address. */
 int64_t step_running_on(const json_t *fe, const char *ip);

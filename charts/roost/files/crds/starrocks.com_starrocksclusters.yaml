@@ -8113,6 +8113,10 @@ spec:
                     type: integer
                     format: int32
                     description: 'Roost: how many there were when hibernation stopped them; that many wake up, whatever replicas says by then.'
+                  poolReplicas:
+                    type: integer
+                    format: int32
+                    description: 'Roost: the count that the RoostBackendPool asked for last.'
                   scaledTo:
                     type: integer
                     format: int32
