@@ -156,6 +156,32 @@ static void a_backend_without_a_pod_is_dropped_only_when_empty(void **state)
 	}
 }
 
+static int64_t planned_backends(json_t *w)
+{
+	_cleanup_json_ json_t *plan = plan_of(w);
+	const json_t *write = write_like(plan, "apply", "StatefulSet", "c-be");
+	return write ? data_get_int(write, "object.spec.replicas", -1)
+	             : data_get_int(w, "objects.StatefulSet/c-be.spec.replicas", -1);
+}
+
+static void a_dropped_backend_restarts_when_the_count_rises_again(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = cluster(-1);
+	data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(2));
+	remember_status(w);
+
+	data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(3));
+	json_array_remove(data_get(w, "fe.backends"), 2);
+	assert_int_equal(planned_backends(w), 2);
+	remember_status(w);
+	data_set(w, "objects.StatefulSet/c-be.spec.replicas", json_integer(2));
+	assert_int_equal(planned_backends(w), 2);
+	data_set(pod_of(w, "c-be-2"), "metadata.deletionTimestamp",
+	         json_string("2020-01-01T00:00:00Z"));
+	assert_int_equal(planned_backends(w), 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -164,6 +190,7 @@ int main(void)
 		cmocka_unit_test(a_rollout_restarts_only_the_lost_backend),
 		cmocka_unit_test(unhealthy_tablets_stop_the_scale_in_of_other_backends),
 		cmocka_unit_test(a_backend_without_a_pod_is_dropped_only_when_empty),
+		cmocka_unit_test(a_dropped_backend_restarts_when_the_count_rises_again),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

@@ -204,6 +204,8 @@ static bool may_leave(struct step *s, const json_t *rows, const char *pod)
 		} else if (enough_stay(s, pod, rows, row) && tablets_allow(s, pod, row)) {
 			step_wait(s, "%s is to be decommissioned", pod);
 			step_intent(s, "decommission", row);
+			/* The FE may drop an empty BE before its next answer. */
+			s->members.decommission = json_pack("{s:s}", "pod", pod);
 		}
 		return false;
 	}
@@ -246,9 +248,8 @@ static void retire_stray(struct step *s, const json_t *rows)
 	(void)may_leave(s, rows, pod);
 }
 
-int64_t step_be_replicas(struct step *s)
+static int64_t approach(struct step *s, int64_t want)
 {
-	int64_t want = s->m->part[MODEL_BE].replicas;
 	int64_t have = step_live_replicas(s, MODEL_BE, want);
 	const json_t *fe = step_fe(s);
 	const json_t *rows = json_object_get(fe, "backends");
@@ -275,6 +276,25 @@ int64_t step_be_replicas(struct step *s)
 	if (refused)
 		step_trouble(s, "BeScaleInRefused", "%s", refused);
 	return leaves ? have - 1 : have;
+}
+
+/* A BE registers only when it starts. So the status names a leaving BE until its decommission is cancelled or its pod is deleted,
+ * and the pod of a dropped BE is removed even if the count has risen again. */
+int64_t step_be_replicas(struct step *s)
+{
+	const json_t *leaving = data_get(s->m->cr, "status.starRocksBeStatus.decommission");
+	const char *name = data_text(leaving, "pod");
+	const json_t *pod = step_pod_named(s, name);
+	const int64_t want = s->m->part[MODEL_BE].replicas;
+	if (!pod || data_get(pod, "metadata.deletionTimestamp"))
+		return approach(s, want);
+	const json_t *row = step_row_of(s, json_object_get(step_fe(s), "backends"), name);
+	const int64_t ordinal = step_ordinal(s, MODEL_BE, pod);
+	const int64_t replicas =
+		approach(s, !row && ordinal >= 0 && ordinal < want ? ordinal : want);
+	if (!s->members.decommission && (!row || data_get_bool(row, "decommissioned", false)))
+		s->members.decommission = json_deep_copy(leaving);
+	return replicas;
 }
 
 bool step_be_removable(struct step *s)
