@@ -273,6 +273,7 @@ def test_the_documented_query_and_the_limits():
     with Faulty(be=1, s3=False) as e:
         make_table(e)
         names = ["BATCH", "PART", "ACCOUNT_ID", *(row[0] for row in e.sql(f"DESC {HISTORY}"))]
+        names.remove("CACHE_MISS")  # The view derives this column from the stored CACHE_HIT.
         e.kill("fe", signal.SIGTERM)
         spool = e.folder / "meta/history"
         row = dict(zip(names, next(spool.iterdir()).read_text().split("\x02")[0].split("\x01"), strict=True))
