@@ -44,7 +44,7 @@ def test_two_agree_and_one_is_enough(plane, plane_namespace, fe, tmp_path):
 
         thread = threading.Thread(target=ask)
         thread.start()
-        time.sleep(1)
+        wait_until("b answers as a follower", lambda: len(answers) + len(refused) >= 10, 60)
         a.process.stop(signal.SIGKILL)
         wait_until("b leads", lambda: answers and answers[-1][1]["epoch"] == 2, 60)
         stop.set()

@@ -6,7 +6,6 @@ import signal
 import socket
 import subprocess
 import threading
-import time
 
 import pymysql
 import pytest
@@ -288,7 +287,7 @@ def test_tables_rows_and_kill_query():
         thread.start()
         e.wait("it runs", lambda: any(r[0] == victim.thread_id() and r[4] == "Query"
                                       for r in e.sql("SHOW PROCESSLIST")))
-        time.sleep(0.5)
+        e.wait("it has tasks", lambda: e.sql("SHOW QUERY PROGRESS WHERE Tasks > 0"))
         e.sql(f"KILL QUERY {victim.thread_id()}")
         thread.join(PATIENCE)
         assert seen == [1317]

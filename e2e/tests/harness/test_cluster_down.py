@@ -12,6 +12,7 @@ import time
 import pytest
 
 from conftest import PATIENCE, TOOLS, run, wait_until
+from freezing import has_running_threads
 
 pytestmark = [pytest.mark.long("down"), pytest.mark.cluster, pytest.mark.timeout(900)]
 
@@ -104,8 +105,9 @@ def test_up_repairs_a_half_dead_cluster():
     up()
     make_busy()
     for victim in ("kubelet", "etcd", "containerd"):
-        os.kill(int((RUN / f"{victim}.pid").read_text()), signal.SIGKILL)
-    time.sleep(1)
+        pid = int((RUN / f"{victim}.pid").read_text())
+        os.kill(pid, signal.SIGKILL)
+        wait_until(f"{victim} has ended", lambda pid=pid: not has_running_threads(pid), 60)
     assert "starting it again" in up()
     assert run(TOOLS / "status", timeout=60).returncode == 0
     # The cluster's objects and its pods have lived on.
