@@ -12,8 +12,13 @@ ROLES = {"FE": "StarRocksCluster.spec.starRocksFeSpec", "BE": "StarRocksCluster.
          "CN": "StarRocksCluster.spec.starRocksCnSpec", "proxy": "StarRocksCluster.spec.starRocksFeProxySpec",
          "warehouse": "StarRocksWarehouse.spec.template"}
 # Objects whose members have a table of their own, or are those of a Kubernetes container.
-OPAQUE = {path.rpartition(".")[2] for path in ROLES.values()} | {"roostAutoscaling", "keda", "forecast", "closes", "conditions",
+OPAQUE = {path.rpartition(".")[2] for path in ROLES.values()} | {"roostAutoscaling", "keda", "forecast", "closes",
                                                                 "sidecars", "initContainers"}
+# A role's fields that have the types of Kubernetes' fields of the same names.
+KUBERNETES = {"affinity", "claims", "hostAliases", "imagePullSecrets", "minReadySeconds", "nodeSelector", "priorityClassName",
+              "schedulerName", "serviceAccount", "shareProcessNamespace", "sysctls", "tolerations", "topologySpreadConstraints"}
+# The page describes these once, for the status of all kinds.
+COMMON_STATUS = {"conditions", "observedGeneration"}
 
 
 @functools.cache
@@ -27,7 +32,7 @@ def type_of(name: str, schema: Schema) -> str:
     if "items" in schema:
         return f"list of {type_of(name, schema['items'])}"
     if "enum" in schema:
-        return " or ".join(f"`{choice}`" for choice in schema["enum"])
+        return ", ".join(f"`{choice}`" for choice in schema["enum"])
     if "properties" in schema and name not in OPAQUE:
         return f"`{{{', '.join(schema['properties'])}}}`"
     if "minimum" in schema:
@@ -43,15 +48,26 @@ def fields(path: str) -> Iterator[list[str]]:
         parent = parent["properties"][step]
         parent = parent.get("items", parent)
     for name, schema in sorted(parent["properties"].items()):
+        if steps == ["status"] and name in COMMON_STATUS:
+            continue
         required = "; required" if name in parent.get("required", ()) else ""
         default = f"; default `{json.dumps(schema['default'])}`" if "default" in schema else ""
         yield [f"`{name}`", type_of(name, schema) + required + default]
 
 
-def role_fields() -> Iterator[list[str]]:
-    """One row for each field, unless its type differs between roles."""
+def shared_fields(paths: dict[str, str]) -> Iterator[list[str]]:
+    """One row for each field of these objects, unless its type differs between them."""
     found: dict[tuple[str, str], list[str]] = {}
-    for role, path in ROLES.items():
+    for owner, path in paths.items():
         for name, kind in fields(path):
-            found.setdefault((name, kind), []).append(role)
-    return ([name, "All" if len(roles) == len(ROLES) else ", ".join(roles), kind] for (name, kind), roles in sorted(found.items()))
+            found.setdefault((name, kind), []).append(owner)
+    return ([name, "All" if len(owners) == len(paths) else ", ".join(owners), kind] for (name, kind), owners in sorted(found.items()))
+
+
+def table(paths: list[str]) -> Iterator[list[str]]:
+    return fields(paths[0]) if len(paths) == 1 else shared_fields({path.partition(".")[0]: path for path in paths})
+
+
+def role_fields() -> Iterator[list[str]]:
+    for name, roles, kind in shared_fields(ROLES):
+        yield [name, roles.replace("FE, BE, CN, warehouse", "Not proxy"), "as in Kubernetes" if name.strip("`") in KUBERNETES else kind]

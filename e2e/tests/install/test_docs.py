@@ -54,7 +54,7 @@ def test_the_readme_repeats_the_published_figures():
 def test_the_api_reference_has_every_kind():
     kinds = {re.search(r"names:.*?\bkind: (\w+)", path.read_text(), re.S)[1] for path in ROOT.glob("crds/*.yaml")}
     for part in ("spec", "status"):
-        assert set(re.findall(rf"generated: (\w+)\.{part} ", PAGES["docs/reference/resources.md"])) == kinds
+        assert set(re.findall(rf" (\w+)\.{part}(?= .*-->)", PAGES["docs/reference/resources.md"])) == kinds
 
 
 def exists(path):

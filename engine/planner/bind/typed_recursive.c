@@ -1,5 +1,5 @@
 /* The columns of a recursive CTE take the common type of both parts. The types of the recursive part depend on the columns' own, so
- * copies of it are bound until nothing changes. docs/reference/select.md has the rules. */
+ * copies of it are bound until nothing changes. docs/design/sql-rules.md has the rules. */
 #include <float.h>
 #include <string.h>
 #include <sys/param.h>
