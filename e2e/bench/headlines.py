@@ -22,7 +22,8 @@ SCAN = "have #GB.*?| # | iceberg | # | # |"
 HEADERS = {"table": "| Workload | Data | Caches | Time relative to DuckDB | Release |\n|---|---|---|---|---|\n"}
 BLOCKS = {
     "autoscaling": [
-        Line("autoscaling", "with # times.*?p95 wait is # s.*? #%.*?| All | Roost | # | # | # | # .*?| All | HPA | # | # | # | # ",
+        Line("autoscaling", "with # times.*?p95 wait is # s.*?HPA(?: at)?,? #%"
+                            ".*?| All | Roost | # | # | # | # .*?| All | HPA | # | # | # | # ",
              "Users [wait {5} s on average]({link}) and {6} s at the 95th percentile, against {9} s and {10} s under an\n"
              "HPA at {2}% CPU, for {0} times its node hours. With a declared close, the p95 wait is {1} s (release {release})."),
         Line("analysts", "HPA at #%, Roost has # times.*?and # times",
