@@ -1,8 +1,10 @@
 """Repeated queries on an Iceberg table of many files follow its schema, its deletes and its policies."""
+import json
 import re
 import urllib.request
 
 import duckdb
+import pymysql
 import pytest
 from faults_fixture import rng
 from lake_fixture import Lake
@@ -84,3 +86,18 @@ def test_a_restricted_plan_follows_a_mask_through_earlier_schemas(lake):
             table.swap("a", "b")
             table.commit()
         compare(connection.cursor(), table, table.name, f"(SELECT k, 0 AS a, 0 AS b, entity, s FROM {table.name})")
+
+
+def test_a_generic_plan_reports_unreadable_metadata(lake):
+    table = table_of(lake, "damaged", 1)
+    with lake.connect() as connection, connection.cursor() as cursor:
+        compare(cursor, table, table.name, f"(SELECT k, a, b, entity, s FROM {table.name})")
+        # A new snapshot keeps the schema, and so the plan.
+        metadata = json.load(lake.s3.get_object(Bucket="lake", Key="folder/d/damaged/metadata/v1.metadata.json")["Body"])
+        metadata["snapshots"].append({"snapshot-id": 2, "schema-id": 1, "manifest-list": table.put("metadata/list2.avro", b"not Avro")})
+        table.put("metadata/v2.metadata.json", json.dumps(metadata | {"current-snapshot-id": 2}).encode())
+        before = generic_hits(lake)
+        lake.sql(f"REFRESH EXTERNAL TABLE {table.name}")
+        with pytest.raises(pymysql.MySQLError, match=r"damaged.*list2\.avro"):
+            cursor.execute(f"SELECT * FROM {table.name} v WHERE b = 5")
+        assert generic_hits(lake) > before
