@@ -50,10 +50,28 @@ void bind_number_items(json_t *items)
 	}
 }
 
+static int stop_at_item(void *arg, json_t *node, struct err *err)
+{
+	(void)arg, (void)err;
+	return is_reference(node, ITEM, &(uint64_t){ 0 }) ? -1 : 0;
+}
+
+bool bind_reads_chain(json_t *tree)
+{
+	return ast_walk(tree, stop_at_item, NULL, NULL) < 0;
+}
+
+static bool may_share(const struct bind_chains *c, size_t at, json_t *item)
+{
+	/* GROUP BY ALL must see the columns of each item that may become a key. */
+	return c->copies.v[at] >= COPIES_MAX &&
+	       (!c->groups_by_all || bind_has_aggregate(item) || bind_reads_chain(item));
+}
+
 int bind_use_alias(struct bind_context *cx, size_t item, json_t **ret)
 {
 	struct bind_chains *c = cx->chains;
-	if (c && c->copies.v[item] >= COPIES_MAX) {
+	if (c && may_share(c, item, json_array_get(cx->items, item))) {
 		c->has_references = true;
 		*ret = new_reference(ITEM, item);
 		return 0;
@@ -67,15 +85,10 @@ int bind_use_alias(struct bind_context *cx, size_t item, json_t **ret)
 struct split {
 	struct bind_context cx; /* Its items are those that the binder has left. */
 	const json_t *keys;
+	bool has_qualify;
 	json_t *inputs, *positions; /* The second maps the text of each input to its index. */
 	size_t *columns; /* For each item that has references, its column, or 1 before it has one. */
 };
-
-static int stop_at_item(void *arg, json_t *node, struct err *err)
-{
-	(void)arg, (void)err;
-	return is_reference(node, ITEM, &(uint64_t){ 0 }) ? -1 : 0;
-}
 
 static int stop_at_window(void *arg, json_t *node, struct err *err)
 {
@@ -117,6 +130,13 @@ static size_t add_input(struct split *s, json_t *e)
 	return at;
 }
 
+/* A window over a chain can follow it, unless QUALIFY has removed rows by then. A random order needs bind_shuffle(). */
+static bool is_inner_window(const struct split *s, json_t *node)
+{
+	return ast_is(node, "WINDOW") &&
+	       (s->has_qualify || !bind_reads_chain(node) || plan_tree_is_volatile(node));
+}
+
 /* Other expressions stay outside, so that a CASE still guards its branches. */
 static json_t *take_input(void *split, json_t *node)
 {
@@ -127,7 +147,7 @@ static json_t *take_input(void *split, json_t *node)
 		s->columns[at] = 1;
 		return NULL;
 	}
-	if (!ast_column(node, &relation, &column) && !ast_is(node, "WINDOW") &&
+	if (!ast_column(node, &relation, &column) && !is_inner_window(s, node) &&
 	    !ast_is(node, "SUBQUERY") && !bind_is_grouped(s->keys, node))
 		return NULL;
 	return in_place_of(node, new_reference(INPUT, add_input(s, node)));
@@ -147,11 +167,13 @@ static json_t *take_filters(json_t *node)
 {
 	_cleanup_json_ json_t *all = json_array(), *kept = json_array();
 	json_t *taken = json_array();
-	if (ast_walk(node, stop_at_window, NULL, NULL) < 0)
-		return taken;
+	static const char *const windowed[] = { "select_list", "qualify", "modifiers" };
+	for (size_t i = 0; i < ARRAY_LEN(windowed); i++)
+		if (ast_walk(json_object_get(node, windowed[i]), stop_at_window, NULL, NULL) < 0)
+			return taken;
 	ast_conjuncts(json_object_get(node, "having"), all);
 	DATA_EACH(e, all)
-		json_array_append(ast_walk(e, stop_at_item, NULL, NULL) < 0 ? taken : kept, e);
+		json_array_append(bind_reads_chain(e) ? taken : kept, e);
 	json_object_set_new(node, "having", json_array_size(kept) ? ast_and(kept) : json_null());
 	return taken;
 }
@@ -191,10 +213,11 @@ int bind_split_chains(struct bind *b, struct bind_chains *c, json_t *node)
 	autofree size_t *columns = xcalloc(json_array_size(bound), sizeof(*columns));
 	struct split s = { .cx = { .b = b, .items = bound },
 		           .keys = json_object_get(node, "group_expressions"),
+		           .has_qualify = json_is_object(json_object_get(node, "qualify")),
 		           .positions = positions,
 		           .columns = columns };
 	/* The items must remain recognizable as group keys. */
-	if (ast_walk((json_t *)s.keys, stop_at_item, NULL, NULL) < 0)
+	if (bind_reads_chain((json_t *)s.keys))
 		return copy_items(&s, node);
 	c->filters = take_filters(node);
 	c->items = json_incref(json_object_get(node, "select_list"));

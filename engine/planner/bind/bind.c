@@ -106,9 +106,8 @@ static struct bind_context context(struct select *s, const char *clause, enum bi
 {
 	if (aliases == BIND_COLUMNS_FIRST && s->modes & SQL_MODE_ALIASES_FIRST)
 		aliases = BIND_ALIASES_FIRST;
-	/* GROUP BY ALL must see the columns of each item, and a stored digest has the copies. */
-	const bool copies = data_is(s->node, "aggregate_handling", "FORCE_AGGREGATES") ||
-	                    s->b->catalog->overflow & BIND_AS_STORED;
+	/* A stored digest has the copies. */
+	const bool copies = s->b->catalog->overflow & BIND_AS_STORED;
 	return (struct bind_context){ .b = s->b,
 		                      .chains = copies ? NULL : &s->chains,
 		                      .scope = &s->scope,
@@ -169,7 +168,7 @@ static int bind_groups(struct select *s)
 {
 	json_t *groups = json_object_get(s->node, "group_expressions");
 	struct bind_context cx = context(s, "group statement", BIND_COLUMNS_FIRST);
-	if (data_is(s->node, "aggregate_handling", "FORCE_AGGREGATES")) {
+	if (s->chains.groups_by_all) {
 		bind_group_by_all(&s->scope, s->node);
 		return 0;
 	}
@@ -272,6 +271,7 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 	_cleanup_json_ json_t *items = json_array();
 	struct select s = { .b = b, .ctes = ctes, .node = node, .items = items };
 	s.scope.parent = parent;
+	s.chains.groups_by_all = data_is(node, "aggregate_handling", "FORCE_AGGREGATES");
 	s.modes = data_get_int(node, "modes", 0);
 	(void)json_object_del(node, "modes");
 	int rc = bind_select_parts(&s);

@@ -4,6 +4,7 @@
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/aliases.h"
 #include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
@@ -130,7 +131,7 @@ void bind_group_by_all(const struct bind_scope *scope, json_t *node)
 	DATA_EACH(item, json_object_get(node, "select_list")) {
 		g.has_column = g.has_aggregate = g.has_window = false;
 		(void)ast_walk(item, survey, &g, NULL);
-		if (!g.has_column || g.has_aggregate || g.has_window ||
+		if (!g.has_column || g.has_aggregate || g.has_window || bind_reads_chain(item) ||
 		    bind_is_group_key(keys, item))
 			continue;
 		json_array_append_new(set, json_integer((json_int_t)json_array_size(keys)));
