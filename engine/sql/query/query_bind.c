@@ -36,21 +36,27 @@ static int bind_tree(struct sql_query *q, bool normalizes)
 	return normalizes ? sql_mv_check_running(q) : 0; /* A definition reads no rows. */
 }
 
+static int bind_with_files(struct sql_query *q, bool normalizes)
+{
+	q->bind.has_parameters = false;
+	const int rc = bind_tree(q, normalizes);
+	return rc < 0 ? rc : sql_lake_files(q);
+}
+
 int sql_query_bind_normalized(struct sql_query *q)
 {
-	return bind_tree(q, true);
+	return bind_with_files(q, true);
 }
 
 int sql_query_bind(struct sql_query *q)
 {
-	q->bind.has_parameters = false;
-	const int rc = bind_tree(q, false);
-	return rc < 0 ? rc : sql_lake_files(q);
+	return bind_with_files(q, false);
 }
 
 int sql_step_bind(struct sql_query *q)
 {
 	struct sql_bind_result *b = &q->bind;
+	sql_marker_release(&b->marker); /* An earlier attempt may have failed while it was bound. */
 	if (q->generic && !q->generic_is_stale) {
 		*b = (struct sql_bind_result){ .is_generic = true,
 			                       .has_parameters = true,

@@ -9,13 +9,11 @@ static void *copy_of(const void *items, size_t n, size_t size)
 	return n ? memcpy(copy, items, n * size) : copy;
 }
 
-/* Returns a shallow copy of a table. Only the members that planning changes are duplicated. */
+/* Returns a shallow copy of a table. Only the members that pruning and the caller change are duplicated. */
 static struct plan_table *borrow_table(const struct plan_table *t)
 {
 	struct plan_table *copy = copy_of(t, 1, sizeof(*t));
 	copy->tablets = copy_of(t->tablets, t->n_tablets, sizeof(*t->tablets));
-	copy->objects = copy_of(t->objects, t->n_objects, sizeof(*t->objects));
-	copy->shards = NULL;
 	json_incref(copy->s3);
 	return copy;
 }
@@ -74,8 +72,6 @@ void plan_lookup_query_free(struct plan_query *lookup)
 	for (; lookup->n_tables; lookup->n_tables--) {
 		struct plan_table *t = lookup->tables[lookup->n_tables - 1];
 		free(t->tablets);
-		free(t->objects);
-		free(t->shards);
 		json_decref(t->s3);
 		free(t);
 	}

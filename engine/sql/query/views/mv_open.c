@@ -51,10 +51,8 @@ json_t *sql_mv_inlined(uint64_t hash)
 static int bind_definition(struct sql_query *q, const struct rewrite_view *v)
 {
 	q->sketches = true;
-	int rc = sql_query_normalise(q, str_of(ast_str(v->properties, META_MATERIALIZED)));
-	if (rc == 0)
-		rc = sql_query_bind_normalized(q);
-	return rc < 0 ? rc : sql_lake_files(q);
+	const int rc = sql_query_normalise(q, str_of(ast_str(v->properties, META_MATERIALIZED)));
+	return rc < 0 ? rc : sql_query_bind_normalized(q);
 }
 
 static int stop_at_derived(void *arg, json_t *node, struct err *err)
