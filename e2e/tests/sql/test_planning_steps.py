@@ -159,3 +159,20 @@ def test_a_lost_node_causes_no_binding(engine):
         engine.back("be2")
     assert (rows, counts["Bindings"]) == (TOTAL, 1)
     assert counts["Snapshots"] == 1 + counts["node_lost"]
+
+
+def test_the_wait_of_a_policy_for_a_cn_is_not_planning_time(engine):
+    s = books(engine)
+    for statement in (f"CREATE TABLE rights (k BIGINT) {SHARED}", "INSERT INTO rights VALUES (3)", "GRANT SELECT ON TABLE t TO ada",
+                      "CREATE ROW ACCESS POLICY p AS (x BIGINT) RETURNS BOOLEAN -> x IN (SELECT k FROM rights)",
+                      "ALTER TABLE t ADD ROW ACCESS POLICY p ON (k)"):
+        s.sql(statement)
+    for name in "cn0", "cn1":
+        s.sql(f"ALTER SYSTEM DROP COMPUTE NODE '{engine.addresses[name]}'")
+    with ThreadPoolExecutor(1) as pool:
+        query = pool.submit(profiled, s, "SELECT max(k) FROM t", ", query_timeout = 3", user="ada")
+        engine.wait("the lookup waits", lambda: any(row["State"] == "PENDING" for row in s.show("SHOW RUNNING QUERIES")))
+        s.sql("SELECT sleep(3)")
+        for name in "cn0", "cn1":
+            engine.join("cn", name)
+        assert query.result()[0] == ((3,),)

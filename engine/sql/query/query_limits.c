@@ -135,7 +135,7 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		.cn_demand = q->attempt.on_backends ? q->attempt.dag->slots_cn : 0,
 		.background = q->step && q->step->is_background(q->step),
 		.columns = q->attempt.on_backends ? 0 : cost->columns,
-		.waited_ms = ((s ? s->record.wait_us : 0) + q->watch.record.wait_us) / 1000,
+		.waited_ms = (sql_query_others_waited_us(q) + q->watch.record.wait_us) / 1000,
 		.weight = g->cpu_weight,
 		.cores = g->exclusive_cpu_cores,
 		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
@@ -153,9 +153,11 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 int64_t sql_query_time_left(const struct sql_query *q)
 {
 	const struct profile_run *r = &q->watch;
-	const int64_t open_us = r->phase == PROFILE_PLANNING ? clock_mono_us() - r->at_us : 0,
-		      planning_ms =
-			      r->began_us ? (r->took_us[PROFILE_PLANNING] + open_us) / 1000 : 0;
+	const int64_t open_us = r->phase == PROFILE_PLANNING ? clock_mono_us() - r->at_us : 0;
+	/* A policy's lookup runs during planning, and may wait for a CN. */
+	const int64_t queued_us = sql_query_others_waited_us(q) - q->others_waited_us;
+	const int64_t planning_ms =
+		r->began_us ? (r->took_us[PROFILE_PLANNING] + open_us - queued_us) / 1000 : 0;
 	return q->cx->query_timeout_ms - MAX(planning_ms, q->lookup_ms);
 }
 

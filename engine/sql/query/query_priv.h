@@ -29,8 +29,8 @@ enum sql_generic_state {
 
 /* The result of the bind step. Later steps only read it, and it lasts until definitions or types change. */
 struct sql_bind_result {
-	struct plan_query
-		*query;      /* Its tables are outlines. NULL if is_generic, or before binding. */
+	/* The bound query, whose tables are outlines. It is NULL if is_generic, or before binding. */
+	struct plan_query *query;
 	bool is_generic;     /* The bound query is that of the generic plan. */
 	bool wants_outlines; /* The binder is running for this step, and gets tables without files. */
 	int64_t ddl_index;   /* The meta_ddl_index() before binding. */
@@ -52,8 +52,7 @@ struct sql_optimized {
 
 struct sql_attempt {
 	/* The result of the snapshot step. */
-	struct plan_query
-		*bound; /* The bound query with its values and its tables' pruned files. */
+	struct plan_query *bound;             /* The query with its values and pruned files. */
 	VEC(struct sql_external *) externals; /* The open tables of external catalogs. */
 	struct types_type *types;             /* The result's types (sql/result/result.h). */
 	struct {                              /* The choice of materialized views. */
@@ -157,8 +156,9 @@ struct sql_query {
 	size_t scan_width;              /* the CNs that its scans are worth; 0: all */
 	uint64_t affinity;              /* decides which CNs those are */
 	size_t width;                   /* compute nodes at most; 0: all */
-	int64_t lookup_ms; /* Lookups for pruning have used this much of query_timeout. */
-	uint64_t pass;     /* Its pass of the planning limit, or 0. */
+	int64_t lookup_ms;        /* Lookups for pruning have used this much of query_timeout. */
+	int64_t others_waited_us; /* The sql_query_others_waited_us() when the query began. */
+	uint64_t pass;            /* Its pass of the planning limit, or 0. */
 	struct admit_ticket *ticket;
 	struct meta_reader reader; /* keeps the files of its plan */
 
@@ -215,14 +215,14 @@ void sql_query_discard(struct sql_query *q, enum sql_step from);
 /* query_bind.c: sets q->bind, from the generic plan if the query has one. It parses the query first if necessary. */
 int sql_step_bind(struct sql_query *q);
 /* These two functions bind a query that is only inspected, into q->attempt.bound. The first keeps views as derived tables with all their
- * columns. The second merges them, and external tables have no files until sql_lake_files(). */
+ * columns, and the second merges them. */
 int sql_query_bind(struct sql_query *q);
 int sql_query_bind_normalized(struct sql_query *q);
 
 struct sql_snapshot_options {
 	bool is_new_binding; /* The query was bound for this snapshot. */
-	struct sql_txn
-		*txn; /* The read view, opened before a new binding; NULL reads the latest rows. */
+	/* The read view, opened before a new binding. NULL reads the latest rows. */
+	struct sql_txn *txn;
 	unsigned disabled_rules; /* A mask of further rules that pruning does not apply. */
 };
 /* query_snapshot.c: fills the first part of q->attempt from q->bind. A positive outcome is the cause of a retry: RPC_CAUSE_SNAPSHOT if a table
@@ -337,6 +337,8 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows);
 /* query_profile.c: from begin, which fills q->watch, to end, which returns rc, others can see the query; into: of an INSERT. */
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into);
 int sql_query_watched(struct sql_query *q, int rc);
+/* Returns the time that the statement's finished queries have spent in queues. */
+int64_t sql_query_others_waited_us(const struct sql_query *q);
 /* coord's progress of the query arg. */
 void sql_query_progress(void *arg, const size_t *done, size_t n_stages);
 

@@ -7,6 +7,11 @@
 #include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
 
+int64_t sql_query_others_waited_us(const struct sql_query *q)
+{
+	return q->cx->session ? q->cx->session->record.wait_us : 0;
+}
+
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -17,6 +22,7 @@ void sql_query_watch(struct sql_query *q, struct str sql, const char *into)
 		                         .db = cx->db,
 		                         .into = into,
 		                         .sql = sql_redact(sql, &q->redacted) };
+	q->others_waited_us = sql_query_others_waited_us(q);
 	profile_begin(cx->server->profiles, &q->watch);
 }
 
