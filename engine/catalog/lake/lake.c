@@ -61,6 +61,8 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 		rc = lake_inspect(t, inspected + 1);
 	if (rc == -ESTALE)
 		lake_forget(l, lake_id(&base));
+	if (rc == 0 && t->id != lake_id(&base))
+		lake_link(l, t->id, lake_id(&base));
 	if (rc == 0)
 		*ret = TAKE_PTR(t);
 	return rc;

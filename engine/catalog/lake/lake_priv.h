@@ -117,6 +117,8 @@ void lake_take_keys(const struct lake_table *t); /* that the catalog lends for i
 int lake_take_write_keys(const struct lake_table *t);
 /* Sets t->item to the table, from the cache if that is fresh enough for the statement. */
 int lake_get_table(struct lake_table *t, const struct lake_name *name);
+/* Records that `id`, an earlier version or a metadata table, is current for as long as `table` is. */
+void lake_link(struct lake *l, int64_t id, int64_t table);
 /* Adds the TABLE's likely cause to an -EACCES. */
 int lake_explain_denial(struct metastore *m, const json_t *table, int rc);
 

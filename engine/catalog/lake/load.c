@@ -17,9 +17,29 @@ static char *key_of(int64_t id)
 	return xasprintf("%lld", (long long)id);
 }
 
+static char *key_of_link(int64_t id)
+{
+	return xasprintf("link %lld", (long long)id);
+}
+
+void lake_link(struct lake *l, int64_t id, int64_t table)
+{
+	autofree char *key = key_of_link(id);
+	_cleanup_(lake_item_dropp) struct lake_item *link = lake_item_new(json_integer(table));
+	lake_keep(l, key, link);
+}
+
+/* Returns the key of the entry from which the table with this ID is opened. */
+static char *key_of_entry(struct lake *l, int64_t id)
+{
+	autofree char *key = key_of_link(id);
+	_cleanup_(lake_item_dropp) struct lake_item *link = lake_cache(l, key);
+	return key_of(link ? json_integer_value(link->json) : id);
+}
+
 void lake_forget(struct lake *l, int64_t id)
 {
-	autofree char *key = key_of(id);
+	autofree char *key = key_of_entry(l, id);
 	lake_keep(l, key, NULL);
 }
 
@@ -315,8 +335,10 @@ bool lake_is_fresh(struct lake *l, int64_t id, int64_t began_us)
 bool lake_is_current(struct lake *l, int64_t id, int64_t version, int64_t began_us,
                      struct s3_wait wait)
 {
-	autofree char *key = key_of(id);
-	_cleanup_(lake_item_dropp) struct lake_item *i = l ? lake_cache(l, key) : NULL;
+	if (!l)
+		return false;
+	autofree char *key = key_of_entry(l, id);
+	_cleanup_(lake_item_dropp) struct lake_item *i = lake_cache(l, key);
 	if (!i || i->serial != version)
 		return false;
 	if (is_fresh(i, began_us ? began_us : INT64_MAX))
