@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/common/exec/form.h"
 #include "engine/common/exec/print.h"
@@ -151,8 +152,11 @@ struct coord_dag *coord_dag_single(const struct coord_node *node, json_t *output
 void coord_dag_version(struct coord_dag *d, int64_t table, int64_t version)
 {
 	for (size_t i = 0; i < d->n_versions; i++) {
-		if (d->versions[i].table == table)
-			return;
+		if (d->versions[i].table != table)
+			continue;
+		/* A commit may come between two reads of a table. The result is then as old as the first. */
+		d->versions[i].version = MIN(d->versions[i].version, version);
+		return;
 	}
 	d->versions = xreallocarray(d->versions, d->n_versions + 1, sizeof(*d->versions));
 	d->versions[d->n_versions++] = (struct coord_version){ table, version };
