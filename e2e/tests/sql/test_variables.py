@@ -3,6 +3,7 @@ import re
 
 import pymysql
 import pytest
+from engine_fixture import Engine
 from lake_fixture import Lake
 
 READ_ONLY = 1238
@@ -17,6 +18,8 @@ def running_engine():
                     "AS SELECT range AS k FROM range(1100000)",
                     "CREATE MATERIALIZED VIEW d.m REFRESH DEFERRED MANUAL AS SELECT k FROM d.t WHERE k < 0"):
             e.sql(sql)
+        for table in "t", "s":  # Statistics that arrive in the background would change a plan during a test.
+            e.sql(f"ANALYZE TABLE d.{table} WITH SYNC MODE")
         yield e
 
 
@@ -58,3 +61,16 @@ def test_a_saved_value_can_be_restored(engine):
             for sql in f"SET @saved = @@{name}", f"SET {name} = 1", f"SET {name} = @saved":
                 cursor.execute(sql)
             assert ask(cursor, f"SELECT @@{name}") == (("auto",),)
+
+
+def test_a_held_cluster_stores_no_auto_for_the_previous_release():
+    with Engine(be=0, fe_conf="roost_feature_level_hold = 20") as e:
+        def reset():
+            e.sql("SET GLOBAL enable_query_cache = DEFAULT, GLOBAL query_goal = DEFAULT")
+            return e.sql("SELECT @@enable_query_cache, @@query_goal")
+
+        assert reset() == (("auto", "auto"),)
+        e.sql("SET GLOBAL enable_query_cache = false, GLOBAL query_goal = 'cheap'")
+        assert reset() == ((1, "fast"),)
+        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
+        e.wait("the level rises", lambda: reset() == (("auto", "auto"),))

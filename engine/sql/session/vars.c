@@ -13,7 +13,6 @@
 #include "engine/sql/session/tuning.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/escapes.h"
-#include "lib/data/json.h"
 
 /* Behavior follows only the value that a variable shows, never whether it has been set.
  *
@@ -560,9 +559,7 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 	                       : !obeyed && strcasecmp(text, v->value) != 0)
 		sql_warn_ignored(s, "Variable", v->name);
 	if (scope == SQL_SCOPE_GLOBAL)
-		return sql_session_submit(s, META_SET_VARIABLE,
-		                          json_pack("{s:s, s:s}", "name", v->name, "value", text),
-		                          err);
+		return sql_var_store(s, v->name, text, err);
 	if (value)
 		map_put(s->variables, v->name, xstrdup(text));
 	else

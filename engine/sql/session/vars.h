@@ -21,6 +21,9 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 void sql_var_list(struct sql_session *s, enum sql_scope scope, struct sql_rows *rows);
 void sql_var_list_verbose(struct sql_session *s, struct sql_rows *rows); /* with their defaults */
 
+/* Stores the checked value of a global variable. */
+int sql_var_store(struct sql_session *s, const char *name, const char *value, struct err *err);
+
 char *sql_session_text(struct sql_session *s, const char *variable); /* malloc'd */
 bool sql_session_is_auto(struct sql_session *s, const char *variable);
 bool sql_session_limits_rows(struct sql_session *s); /* It has a sql_select_limit. */
