@@ -1,6 +1,7 @@
 """With default settings, the result cache answers as a new run would, and the history has the reason for each miss."""
 import itertools
 
+import pyarrow as pa
 import pymysql
 import pytest
 from lake_fixture import Lake
@@ -47,6 +48,17 @@ def test_a_change_is_seen_at_once(engine, table):
     assert [run["rows"][0][0] - runs[0]["rows"][0][0] for run in runs] == [0, 0, 1, 1]
 
 
+def test_a_tag_and_a_metadata_table_follow_their_table(engine):
+    table = engine.judges["glue"].create_table("d.closed", pa.schema([("k", pa.int64())]))
+    for n in 1, 2:
+        table.append(pa.table({"k": [n]}))
+        table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, "close").commit()
+        for query in "SELECT max(k) FROM glue.d.closed FOR VERSION AS OF 'close'", "SELECT count(*) FROM glue.d.`closed$snapshots`":
+            runs = outcomes(engine, query, query)
+            assert reasons(runs) == ["not stored" if n == 1 else "data changed", HIT]
+            assert [run["rows"] for run in runs] == [((n,),)] * 2
+
+
 def test_a_new_definition_is_seen_at_once(engine):
     query = "SELECT * FROM v"
     runs = outcomes(engine, "CREATE VIEW v AS SELECT min(k) AS n FROM t", query, query, "ALTER VIEW v AS SELECT max(k) AS n FROM t", query)
@@ -87,6 +99,17 @@ def test_a_hit_has_the_record_and_the_limits_of_its_own_account(engine):
     assert all(ann[0][name] == root[0][name] for name in ("rows", "RETURN_ROWS", "DIGEST", "TABLES_READ"))
     with pytest.raises(pymysql.MySQLError, match="scan_rows limit"):
         engine.sql(query, user="bob", database="d")
+
+
+def test_a_denied_account_does_not_learn_that_another_ran_the_statement(engine):
+    engine.sql("CREATE USER eve")
+    ran, new = (f"SELECT current_user(), sum(k) FROM d.t WHERE k > {n}" for n in (1, 2))
+    engine.sql(ran)
+    for query in ran, new:
+        engine.refused(query, "denied", user="eve")
+    history = "SELECT cache_miss FROM information_schema.query_history WHERE user LIKE '%eve%' AND stmt LIKE '%d.t%'"
+    first, second = engine.wait("the records", lambda: len(rows := engine.sql(history)) == 2 and rows)
+    assert first == second
 
 
 def test_a_materialized_view_that_stops_is_not_answered(engine):

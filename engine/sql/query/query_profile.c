@@ -57,6 +57,9 @@ static void complete_record(struct sql_query *q)
 	/* An FE of the previous release would show the reason as a part of CACHE_HIT. */
 	if (!meta_level_reached(q->cx->server->meta, META_LEVEL_21))
 		r->miss = PROFILE_MISS_NONE;
+	/* A query without a plan may have been denied. Its account must not learn that another has run it. */
+	if (!d)
+		r->miss = PROFILE_MISS_NONE;
 	r->digest = !q->sink       ? 0 /* it is only a part of its statement */
 	            : q->generic   ? q->generic->generic->digest
 	            : q->statement ? q->statement

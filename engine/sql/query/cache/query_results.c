@@ -63,12 +63,9 @@ static bool answer_and_compare(void *query, const struct sql_dependency *d, stru
 	const bool answered = resolver.answer(resolver.arg, d, ret);
 	if (answered && memcmp(ret, &d->answer, sizeof(*ret)) == 0)
 		return true;
-	/* An account without the privilege must not learn that the entry exists. */
-	if (d->kind != SQL_ON_PRIVILEGE)
-		profile_record_miss(&q->watch.record,
-		                    sql_dependency_varies(d) ? PROFILE_MISS_VARIANT
-		                    : d->kind == SQL_ON_ROWS ? PROFILE_MISS_DATA
-		                                             : PROFILE_MISS_DEFINITION);
+	profile_record_miss(&q->watch.record, sql_dependency_varies(d) ? PROFILE_MISS_VARIANT
+	                                      : d->kind == SQL_ON_ROWS ? PROFILE_MISS_DATA
+	                                                               : PROFILE_MISS_DEFINITION);
 	return answered;
 }
 
