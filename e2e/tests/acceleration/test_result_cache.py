@@ -114,8 +114,9 @@ def test_a_denied_account_does_not_learn_that_another_ran_the_statement(engine):
 
 def test_a_materialized_view_that_stops_is_not_answered(engine):
     query = "SELECT n FROM m"
-    runs = outcomes(engine, "CREATE TABLE source AS SELECT 1 AS k", "CREATE MATERIALIZED VIEW m REFRESH DEFERRED ASYNC AS SELECT sum(k) AS n "
-                    "FROM source", "REFRESH MATERIALIZED VIEW m WITH SYNC MODE", query, query, query, "DROP TABLE source FORCE")
+    runs = outcomes(engine, "CREATE TABLE source AS SELECT 1 AS k",
+                    "CREATE MATERIALIZED VIEW m REFRESH DEFERRED ASYNC AS SELECT sum(k) AS n FROM source",
+                    "REFRESH MATERIALIZED VIEW m WITH SYNC MODE", query, query, query, "DROP TABLE source FORCE")
     assert HIT in reasons(runs)
     with pytest.raises(pymysql.MySQLError, match="1356"):
         engine.sql(query, database="d")

@@ -42,7 +42,8 @@ int sql_var_store(struct sql_session *s, const char *name, const char *value, st
 	if (older && !is_stored(s->server->meta, name))
 		return 0;
 	if (older)
-		sql_warn(s, 1105, "Variable '%s' is set to '%s', because 'auto' needs feature level 21",
+		sql_warn(s, 1105,
+		         "Variable '%s' is set to '%s', because 'auto' needs feature level 21",
 		         name, older);
 	return sql_session_submit(
 		s, META_SET_VARIABLE,
