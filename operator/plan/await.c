@@ -68,17 +68,22 @@ static bool is_seen(const struct step *s, const json_t *pod, const json_t *rows,
 	return step_sees_alive(s, pod, row) || (!row && alive(rows) >= ready);
 }
 
-bool step_fe_lost(const struct step *s, const json_t *pod)
+bool step_fe_misses(const struct step *s, const json_t *pod)
 {
 	const enum model_role role = step_pod_role(s, pod);
 	const json_t *rows = json_object_get(step_fe(s), role == MODEL_BE ? "backends" : "nodes");
 	int64_t ready = 0;
-	if (!rows || !step_pod_ready(pod) ||
-	    s->now_ms - data_get_int(pod, "seen_ms", s->now_ms) <= JOIN_MS)
+	if (!rows || !step_pod_ready(pod))
 		return false;
 	DATA_EACH(other, json_object_get(s->world, "pods"))
 		ready += step_pod_role(s, other) == role && step_pod_ready(other);
 	return !is_seen(s, pod, rows, ready);
+}
+
+bool step_fe_lost(const struct step *s, const json_t *pod)
+{
+	return s->now_ms - data_get_int(pod, "seen_ms", s->now_ms) > JOIN_MS &&
+	       step_fe_misses(s, pod);
 }
 
 bool step_unusable(struct step *s, enum model_role role, const char *const *ready, size_t n)

@@ -103,6 +103,8 @@ void step_await(struct step *s, enum model_role role, const char *const *ready, 
                 const char *missing);
 /* Whether a BE or CN has been ready for a minute, and the FE does not report it alive. */
 bool step_fe_lost(const struct step *s, const json_t *pod);
+/* The same, also for a pod that has only just become ready. */
+bool step_fe_misses(const struct step *s, const json_t *pod);
 /* Whether the FE cannot use one of the pods that are ready, as far as it answers; says so. */
 bool step_unusable(struct step *s, enum model_role role, const char *const *ready, size_t n);
 /* The status as it shall be (status.c). */

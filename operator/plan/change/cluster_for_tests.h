@@ -1,6 +1,7 @@
 /* For tests only: the planner in a loop with a model of the StatefulSet controller, the kubelet and the FE.
  *
- * A pod fails if its image or the configuration file that it mounts contains WRONG. It reads the file at each start.
+ * A pod fails if its image or the configuration file that it mounts contains WRONG. It reads the file at each start. With UNHEARD in
+ * the file, a BE's pod is ready, but the FE has no heartbeat from it.
  * Thread: a test's own. */
 #ifndef ROOST_OPERATOR_PLAN_CHANGE_CLUSTER_FOR_TESTS_H
 #define ROOST_OPERATOR_PLAN_CHANGE_CLUSTER_FOR_TESTS_H
@@ -8,8 +9,11 @@
 #include "operator/plan/testworld.h"
 
 #define WRONG "wrong"
+#define UNHEARD "unheard"
+/* The operator has noticed an unheard BE by then. */
+enum { NOTICED_MS = 120000 };
 enum { PODS = 3, ROLES = 2, TICK_MS = 10000, TICKS_MAX = 200 };
-enum pod_state { POD_MISSING, POD_STARTING, POD_RUNNING, POD_FAILING, POD_LEAVING };
+enum pod_state { POD_MISSING, POD_STARTING, POD_RUNNING, POD_UNHEARD, POD_FAILING, POD_LEAVING };
 
 struct sim_pod {
 	enum pod_state state;
@@ -120,7 +124,10 @@ static inline void sim_start(struct sim *sim, int role, struct sim_pod *pod)
 	bool fails = !conf || strstr(conf, WRONG) ||
 	             strstr(data_text(spec, "containers.0.image"), WRONG);
 	snprintf(pod->conf, sizeof(pod->conf), "%s", fails ? "" : conf);
-	sim_become(sim, pod, fails ? POD_FAILING : POD_RUNNING);
+	if (fails)
+		sim_become(sim, pod, POD_FAILING);
+	else
+		sim_become(sim, pod, strstr(conf, UNHEARD) ? POD_UNHEARD : POD_RUNNING);
 }
 
 static inline void sim_kubelet(struct sim *sim, int role)
@@ -128,6 +135,8 @@ static inline void sim_kubelet(struct sim *sim, int role)
 	for (struct sim_pod *pod = sim->role[role].pod; pod < sim->role[role].pod + PODS; pod++) {
 		bool passing = pod->state == POD_LEAVING || pod->state == POD_STARTING;
 		sim->changes += passing;
+		sim->changes +=
+			pod->state == POD_UNHEARD && sim->now_ms - pod->since_ms < NOTICED_MS;
 		if (passing && !sim_roll(sim, 4))
 			continue;
 		if (pod->state == POD_LEAVING)
@@ -147,7 +156,7 @@ static inline void sim_controller(struct sim *sim, int role)
 	const bool rolls = data_is(set, "spec.updateStrategy.type", "RollingUpdate");
 	const int64_t partition =
 		data_get_int(set, "spec.updateStrategy.rollingUpdate.partition", 0);
-	int updated = 0;
+	int updated = 0, ready = 0;
 	step_desired_digest(data_get(set, "spec.template"), r->update);
 	json_object_set(sim->revisions, r->update, data_get(set, "spec.template"));
 	if (!*r->current)
@@ -157,6 +166,7 @@ static inline void sim_controller(struct sim *sim, int role)
 			memcpy(r->pod[i].revision, i < partition ? r->current : r->update, 17);
 			sim_become(sim, &r->pod[i], POD_STARTING);
 		}
+		ready += r->pod[i].state == POD_RUNNING || r->pod[i].state == POD_UNHEARD;
 		updated += strcmp(r->pod[i].revision, r->update) == 0;
 	}
 	for (int i = PODS - 1; rolls && i >= partition; i--) {
@@ -165,14 +175,13 @@ static inline void sim_controller(struct sim *sim, int role)
 		if (r->pod[i].state != POD_RUNNING)
 			break;
 	}
-	if (rolls && updated == PODS && sim_running(sim, role) == PODS)
+	if (rolls && updated == PODS && ready == PODS)
 		memcpy(r->current, r->update, sizeof(r->current));
 	json_object_set_new(set, "status",
 	                    json_pack("{s:O, s:i, s:i, s:i, s:s, s:s}", "observedGeneration",
 	                              data_get(set, "metadata.generation"), "replicas", PODS,
-	                              "updatedReplicas", updated, "readyReplicas",
-	                              sim_running(sim, role), "currentRevision", r->current,
-	                              "updateRevision", r->update));
+	                              "updatedReplicas", updated, "readyReplicas", ready,
+	                              "currentRevision", r->current, "updateRevision", r->update));
 }
 
 /* ---- what the operator observes ---- */
@@ -186,7 +195,8 @@ static inline bool sim_is_ready(const struct sim *sim, int role, int ordinal)
 static inline void sim_show_pod(struct sim *sim, int role, int ordinal, const char *name)
 {
 	const struct sim_pod *p = &sim->role[role].pod[ordinal];
-	add_pod(sim->world, MODEL_ROLE_NAME[role], name, name, sim_is_ready(sim, role, ordinal));
+	add_pod(sim->world, MODEL_ROLE_NAME[role], name, name,
+	        sim_is_ready(sim, role, ordinal) || p->state == POD_UNHEARD);
 	json_t *pod = pod_of(sim->world, name);
 	json_object_set(pod, "spec",
 	                data_get(json_object_get(sim->revisions, p->revision), "spec"));
@@ -326,8 +336,8 @@ static inline void sim_operator(struct sim *sim)
 /* ---- time ---- */
 static inline void sim_trace(const struct sim *sim, int role)
 {
-	static const char *const states[] = { "missing", "starting", "running", "failing",
-		                              "leaving" };
+	static const char *const states[] = { "missing", "starting", "running",
+		                              "unheard", "failing",  "leaving" };
 	const struct sim_role *r = &sim->role[role];
 	print_message("%s current %.4s update %.4s:", MODEL_ROLE_NAME[role], r->current, r->update);
 	for (int i = 0; i < PODS; i++)

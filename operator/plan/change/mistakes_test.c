@@ -1,11 +1,19 @@
 /* Histories of wrong edits, pod deletions and the undoing of the edits, on a simulated cluster of three FEs and three BEs.
- * ROOST_SEED picks other histories, and ROOST_HISTORY runs one. */
+ * ROOST_SEED picks other histories, ROOST_HISTORIES sets their number, and ROOST_HISTORY traces one. */
 #include <stdlib.h>
 
 #include "operator/plan/change/cluster_for_tests.h"
 
 enum { HISTORIES = 30, HISTORIES_SOAK = 10000, QUORUM = 2 };
-enum mistake { WRONG_VALUE, WRONG_LINE, WRONG_IMAGE, LOST_FILE, WRONG_KEY, MISTAKES };
+enum mistake {
+	WRONG_VALUE,
+	WRONG_LINE,
+	WRONG_IMAGE,
+	LOST_FILE,
+	WRONG_KEY,
+	WRONG_NETWORK,
+	MISTAKES
+};
 
 static const char right_conf[] = "mem_limit = 80%\n";
 
@@ -21,6 +29,9 @@ static void edit(struct sim *sim, enum mistake mistake, int role, bool wrong)
 		break;
 	case WRONG_IMAGE:
 		r->image = wrong ? "i:1.2.0-" WRONG : r->right_image;
+		break;
+	case WRONG_NETWORK:
+		r->conf = wrong ? "priority_networks = " UNHEARD "\n" : r->right_conf;
 		break;
 	case LOST_FILE:
 		r->conf = wrong ? NULL : r->right_conf;
@@ -67,8 +78,8 @@ static void edit_rightly(struct sim *sim, int role)
 
 static const char *history(struct sim *sim)
 {
-	const int role = sim_roll(sim, 2);
 	const enum mistake mistake = (enum mistake)sim_roll(sim, MISTAKES);
+	const int role = mistake == WRONG_NETWORK ? MODEL_BE : sim_roll(sim, 2);
 	const bool both = mistake == WRONG_IMAGE && sim_roll(sim, 2);
 	if (!sim_roll(sim, 6))
 		edit_rightly(sim, role);
@@ -108,6 +119,7 @@ static void no_mistake_takes_the_cluster_down(void **unused)
 	(void)str_to_i64(str_of(getenv("ROOST_SEED")), &seed);
 	if (str_to_i64(str_of(getenv("ROOST_HISTORY")), &first) == 0)
 		n = 1;
+	(void)str_to_i64(str_of(getenv("ROOST_HISTORIES")), &n);
 	for (size_t i = 0; i < ARRAY_LEN(starts); i++)
 		installed[i] = sim_install(&starts[i]);
 	for (int64_t i = first; i < first + n; i++) {

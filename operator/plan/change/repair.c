@@ -114,13 +114,17 @@ const json_t *step_pod_to_repair(struct step *s, enum model_role role, const jso
 	return best && gains(s, role, live, &r, best) ? best : NULL;
 }
 
+static bool backends_stay_lost(const struct step *s)
+{
+	const int64_t since =
+		step_time_of(step_condition(s->m->cr, "BackendLost"), "lastTransitionTime");
+	return since >= 0 && s->now_ms - since >= LOST_PATIENCE_MS;
+}
+
 const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
 {
 	const json_t *rows = json_object_get(step_fe(s), "backends"), *best = NULL;
-	const int64_t since =
-		step_time_of(step_condition(s->m->cr, "BackendLost"), "lastTransitionTime");
-	if (since < 0 || s->now_ms - since < LOST_PATIENCE_MS ||
-	    !rollout_of(s, MODEL_BE, live).settled)
+	if (!backends_stay_lost(s) || !rollout_of(s, MODEL_BE, live).settled)
 		return NULL;
 	DATA_EACH(pod, json_object_get(s->world, "pods")) {
 		const int64_t ordinal = step_ordinal(s, MODEL_BE, pod);
@@ -169,6 +173,19 @@ static bool fails_by_itself(const struct step *s, const json_t *pod)
 	       strcmp(b.reason, "ProbeFailing") != 0;
 }
 
+/* A wrong port or network leaves a BE's pod ready, so only a heartbeat proves its template. */
+static bool works(const struct step *s, const json_t *pod)
+{
+	return step_pod_ready(pod) &&
+	       !(step_pod_role(s, pod) == MODEL_BE && step_fe_misses(s, pod));
+}
+
+static bool has_failed(const struct step *s, const json_t *pod)
+{
+	return is_broken(s, pod) ||
+	       (step_pod_role(s, pod) == MODEL_BE && step_fe_lost(s, pod) && backends_stay_lost(s));
+}
+
 struct revision {
 	int64_t pods, ready, broken, failing;
 };
@@ -180,8 +197,8 @@ static struct revision pods_of(const struct step *s, enum model_role role, const
 		if (step_ordinal(s, role, pod) < 0 || !data_is(pod, REVISION, revision))
 			continue;
 		r.pods++;
-		r.ready += step_pod_ready(pod);
-		r.broken += is_broken(s, pod);
+		r.ready += works(s, pod);
+		r.broken += has_failed(s, pod);
 		r.failing += fails_by_itself(s, pod);
 	}
 	return r;
@@ -206,7 +223,7 @@ struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
 	const bool unfinished = new.pods < data_get_int(live, "spec.replicas", 1);
 	/* The pod that is missing may be the one that failed. */
 	const bool tried = new.pods > 0 || (step_is_halted(live) && lacks_pods(s, role, live));
-	const bool halts = new.ready ? new.broken &&unfinished : tried;
+	const bool halts = new.ready ? (new.broken > 0 && unfinished) : tried;
 	return (struct step_rollout){ halts && strcmp(current, update) != 0, current };
 }
 
@@ -217,7 +234,7 @@ const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, 
 	                !lacks_pods(s, role, live);
 	const json_t *kept = NULL;
 	DATA_EACH(pod, json_object_get(s->world, "pods")) {
-		if (step_ordinal(s, role, pod) < 0 || step_pod_ready(pod) ||
+		if (step_ordinal(s, role, pod) < 0 || works(s, pod) ||
 		    data_get(pod, "metadata.deletionTimestamp"))
 			continue;
 		if (keep_one && !step_is_stale(pod, live) &&
@@ -225,7 +242,7 @@ const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, 
 			kept = pod;
 	}
 	DATA_EACH(pod, json_object_get(s->world, "pods"))
-		if (pod != kept && step_ordinal(s, role, pod) >= 0 && is_broken(s, pod) &&
+		if (pod != kept && step_ordinal(s, role, pod) >= 0 && has_failed(s, pod) &&
 		    !data_get(pod, "metadata.deletionTimestamp") &&
 		    !data_is(pod, REVISION, data_text(live, "status.currentRevision")))
 			return pod;
