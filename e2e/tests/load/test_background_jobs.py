@@ -202,22 +202,43 @@ def test_a_pipe_lists_in_pages(engine, store):
     holds(store, 1)
 
 
-def test_key_files_are_read_again(engine, store):
-    def rotate(key):
-        def rotations():
-            return (engine.folder / "fe.log").read_text().count("read new keys")
-        before = rotations()
-        (engine.folder / "secret").write_text(key)
-        engine.wait("the FE reads the key", lambda: rotations() > before)
+def rotate(engine, key):
+    def rotations():
+        return (engine.folder / "fe.log").read_text().count("read new keys")
+    before = rotations()
+    (engine.folder / "secret").write_text(key)
+    engine.wait("the FE reads the key", lambda: rotations() > before)
 
+
+def test_key_files_are_read_again(engine, store):
     store.put({"a": b"2\n"})
     (engine.folder / "secret").write_text("")
     runs(engine, "aws_s3 key files", "RETRYING")
     store.sql("INSERT INTO t VALUES (1)")
-    rotate("not yet valid")
+    rotate(engine, "not yet valid")
     pipe(store)
     assert runs(engine, f"{store.db}.p", "RETRYING") == "transient"
     with pytest.raises(pymysql.MySQLError, match="SignatureDoesNotMatch"):
         store.sql("INSERT INTO t VALUES (3)")
-    rotate(S3_PASSWORD)
+    rotate(engine, S3_PASSWORD)
     holds(store, 1, 2)
+
+
+def test_a_volume_without_its_own_keys_follows_the_key_files(engine, store):
+    def is_refused(table):
+        try:
+            store.sql(f"INSERT INTO {table} VALUES (1)")
+        except pymysql.MySQLError as error:
+            assert "SignatureDoesNotMatch" in str(error)
+            return True
+        return False
+
+    for name, keys in ("borrowing", "'enabled' = 'true'"), ("owning", store.keys):
+        store.sql(f"CREATE STORAGE VOLUME {name} TYPE = S3 LOCATIONS = ('{store.url}{name}') PROPERTIES ({keys})")
+        store.sql(f"CREATE TABLE {name} (k INT) PROPERTIES ('storage_volume' = '{name}')")
+        assert not is_refused(name)
+    rotate(engine, "not yet valid")
+    engine.wait("the volume has the new key", lambda: is_refused("borrowing"))
+    assert not is_refused("owning")
+    rotate(engine, S3_PASSWORD)
+    engine.wait("the volume has the valid key", lambda: not is_refused("borrowing"))

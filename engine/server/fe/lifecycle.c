@@ -127,7 +127,7 @@ static int open_catalog(struct fe *fe, struct err *err)
 		rc = cluster_reach_min_level(&heartbeats, is_stop_requested, err);
 	if (rc == 0)
 		fe->reseal = sql_reseal_start(fe->meta, fe->conf.key_file, fe->token_file,
-		                              fe->conf.meta_dir);
+		                              fe->conf.meta_dir, fe->conf.s3_json);
 	if (rc == 0)
 		rc = backup_start(fe->meta, &place, 1000 * fe->conf.copy_s,
 		                  1000 * fe->conf.garbage_s, &fe->backup, err);

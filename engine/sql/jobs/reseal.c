@@ -4,6 +4,7 @@
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/volume.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/parser/dialect/seal.h"
@@ -11,6 +12,7 @@
 #include "engine/common/background/background.h"
 #include "engine/common/background/pool.h"
 #include "engine/common/conf/s3_keys.h"
+#include "engine/common/s3/identity.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -21,6 +23,7 @@ struct sql_reseal {
 	struct meta *meta;
 	char *key_file;
 	const char *token_file; /* NULL if the key file is configured. */
+	const char *s3_json;    /* The built-in storage volume, or NULL. */
 	struct background_group group;
 	struct deadline scan;
 };
@@ -145,6 +148,47 @@ static int reseal(struct meta *m, struct err *err)
 	return 0;
 }
 
+/* A volume without keys of its own stores a copy of the cluster's. Returns its S3 object with the present ones, as it is to be stored.
+ * NULL if the volume has its own keys or the present ones, or is on another server than the built-in volume now is. */
+static char *with_present_keys(const json_t *volume, const json_t *builtin)
+{
+	static const char *const members[] = { "access_key", "secret_key", "identity" };
+	_cleanup_json_ json_t *own = s3_of_properties(json_object_get(volume, "properties"));
+	_cleanup_json_ json_t *before =
+		json_loads(meta_secret_opened_text(data_text(volume, "s3")), 0, NULL);
+	if (own || !data_is(before, "endpoint", data_text(builtin, "endpoint")))
+		return NULL;
+	_cleanup_json_ json_t *after = json_copy(before);
+	for (size_t i = 0; i < ARRAY_LEN(members); i++) {
+		json_t *value = json_object_get(builtin, members[i]);
+		if (value)
+			json_object_set(after, members[i], value);
+		else
+			json_object_del(after, members[i]);
+	}
+	if (json_equal(before, after))
+		return NULL;
+	autofree char *text = data_json_text(after);
+	_cleanup_json_ json_t *stored = json_pack("{s:s}", "s3", text);
+	if (meta_secret_enabled())
+		sql_seal_definition(stored);
+	return xstrdup(data_text(stored, "s3"));
+}
+
+static int rotate_volumes(struct sql_reseal *r, struct err *err)
+{
+	_cleanup_json_ json_t *builtin = json_loads(conf_s3_latest(r->s3_json), 0, NULL);
+	_cleanup_json_ json_t *volumes = meta_definitions(r->meta, META_VOLUME);
+	_cleanup_json_ json_t *texts = json_object();
+	DATA_EACH(d, volumes) {
+		autofree char *s3 = with_present_keys(json_object_get(d, "is"), builtin);
+		note(texts, "s3", data_get_str(d, "is.s3"), s3);
+	}
+	if (!json_object_size(texts))
+		return 0;
+	return meta_submit(r->meta, META_RESEAL, json_pack("{s:O}", "texts", texts), NULL, err);
+}
+
 /* Whether another key encrypts from now on. */
 static bool read_keys(struct sql_reseal *r)
 {
@@ -159,16 +203,25 @@ static bool read_keys(struct sql_reseal *r)
 	return rc > 0 || was_enabled != meta_secret_enabled();
 }
 
+static void follow_s3_keys(struct sql_reseal *r)
+{
+	struct err err = ERR_INIT;
+	int rc = conf_s3_reload(&err);
+	if (rc == CONF_S3_NO_FILES)
+		return;
+	if (rc == CONF_S3_ROTATED)
+		log_info("read new keys for the built-in storage volume");
+	if (rc >= 0 && meta_leads(r->meta))
+		rc = rotate_volumes(r, &err);
+	background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL, "aws_s3 key files");
+}
+
 static int64_t follow_keys(void *arg)
 {
 	struct sql_reseal *r = arg;
 	struct err err = ERR_INIT;
-	int rc = conf_s3_reload(&err);
-	if (rc != CONF_S3_NO_FILES)
-		background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL, "aws_s3 key files");
-	if (rc == CONF_S3_ROTATED)
-		log_info("read new keys for the built-in storage volume");
 	bool rotated = read_keys(r);
+	follow_s3_keys(r);
 	if (!meta_leads(r->meta)) {
 		r->scan = deadline_in(0);
 	} else if (rotated || deadline_passed(r->scan)) {
@@ -180,10 +233,11 @@ static int64_t follow_keys(void *arg)
 }
 
 struct sql_reseal *sql_reseal_start(struct meta *m, const char *key_file, const char *token_file,
-                                    const char *meta_dir)
+                                    const char *meta_dir, const char *s3_json)
 {
 	struct sql_reseal *r = xcalloc(1, sizeof(*r));
 	r->meta = m;
+	r->s3_json = s3_json;
 	r->key_file = key_file ? xstrdup(key_file) : xasprintf("%s/catalog.key", meta_dir);
 	r->token_file = key_file ? NULL : token_file;
 	(void)read_keys(r);
