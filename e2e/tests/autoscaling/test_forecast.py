@@ -183,7 +183,7 @@ def test_a_history_that_was_forbidden_at_first_is_not_overwritten(plane, plane_n
 
 
 def test_a_simulated_quarter():
-    """The forecast's own cost; docs/reference/autoscaling.md has the figures with queries."""
+    """The forecast's own cost; docs/design/scaler.md has the figures with queries."""
     def quarter(*flags):
         out = subprocess.check_output([BUILD / "roost-scaler", "sim", "quarter", "--exact", *flags], text=True, timeout=120)
         return [cell.strip() for cell in out.splitlines()[2].split("|")[5:9]]

@@ -1,4 +1,4 @@
-/* POST /api/roost/drain: who is about to take a node away says so first (docs/node-maintenance.md#draining-a-cn). */
+/* POST /api/roost/drain: who is about to take a node away says so first (docs/node-maintenance.md). */
 #include "engine/server/http/front_priv.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"

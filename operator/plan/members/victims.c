@@ -1,7 +1,7 @@
 /* Which compute nodes leave, and when: those whose loss costs least, after the FE has stopped giving them work.
  *
  * What runs there counts first, then what its cache holds; the ReplicaSet follows by pod-deletion-cost. Roost's own FE
- * takes a mark for each of them (docs/node-maintenance.md#draining-a-cn), and replicas fall only when nothing runs there any more, or after
+ * takes a mark for each of them (docs/node-maintenance.md), and replicas fall only when nothing runs there any more, or after
  * drainSeconds. An FE of StarRocks' own knows no such mark: there the grace period of the pod is all. */
 #include <stdlib.h>
 #include <string.h>
