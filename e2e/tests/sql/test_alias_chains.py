@@ -47,7 +47,8 @@ def doubled(first, months=MONTHS):
     (f"SELECT {chain('v')}, sum({LAST}) OVER (ORDER BY {LAST} DESC) FROM t HAVING k < 4 ORDER BY k LIMIT 1", [(*doubled(10), 60 * FACTOR)]),
     (f"SELECT {chain('sum(v)', '1')}, rank() OVER (ORDER BY {LAST}) FROM t GROUP BY g ORDER BY g", [(*doubled(120), 2), (*doubled(90), 1)]),
     (f"SELECT {chain('r')} FROM (SELECT one, rank() OVER (ORDER BY k) AS r FROM t) u HAVING {LAST} = {2 * FACTOR}", [doubled(2)]),
-    (f"SELECT g, one, {chain('sum(v)')}, {LAST} + g FROM t GROUP BY ALL HAVING {LAST} < {100 * FACTOR}", [(1, 1, *doubled(90), 90 * FACTOR + 1)]),
+    (f"SELECT g, one, {chain('sum(v)')}, {LAST} + g FROM t GROUP BY ALL HAVING {LAST} < {100 * FACTOR}",
+     [(1, 1, *doubled(90), 90 * FACTOR + 1)]),
     # Group keys and aggregates contain copies, and so do windows before QUALIFY.
     (f"SELECT {chain('v', 'one', 6)}, sum(m6) OVER () FROM t QUALIFY rank() OVER (ORDER BY k) = 1", [(*doubled(10, 6), 210 * 64)]),
     (f"SELECT {chain('g', '1', 6)}, count(*) FROM t GROUP BY g, m6 ORDER BY m6", [(*doubled(0, 6), 3), (*doubled(1, 6), 3)]),

@@ -101,7 +101,8 @@ def test_a_binding_does_not_outlive_entitlements(engine, condition):
     s = books(engine)
     for statement in ("CREATE TABLE rights (login STRING, n BIGINT)",
                       "INSERT INTO rights VALUES (\"'ada'@'%'\", 1), (\"'ada'@'%'\", 2), (current_user(), 2)",
-                      "CREATE ROW ACCESS POLICY p AS (x BIGINT) RETURNS BOOLEAN -> x IN (SELECT n FROM rights WHERE login = current_user())",
+                      "CREATE ROW ACCESS POLICY p AS (x BIGINT) RETURNS BOOLEAN -> "
+                      "x IN (SELECT n FROM rights WHERE login = current_user())",
                       "ALTER TABLE t ADD ROW ACCESS POLICY p ON (k)"):
         s.sql(statement)
     with waiting(s, f"SELECT max(k) FROM t WHERE {condition}") as query:
@@ -162,15 +163,19 @@ def test_a_lost_node_causes_no_binding(engine):
 
 
 def test_the_wait_of_a_policy_for_a_cn_is_not_planning_time(engine):
-    s = books(engine)
-    for statement in (f"CREATE TABLE rights (k BIGINT) {SHARED}", "INSERT INTO rights VALUES (3)", "GRANT SELECT ON TABLE t TO ada",
+    s = Store(engine)
+    table = f"{s.db}.d.t"  # Its manifests are read after the wait.
+    for statement in (f"CREATE EXTERNAL CATALOG {s.db} PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+                      f"'iceberg.catalog.warehouse' = '{s.url}', {s.keys})",
+                      f"CREATE DATABASE {s.db}.d", f"CREATE TABLE {table} AS SELECT range AS k FROM range(10)",
+                      f"CREATE TABLE rights (k BIGINT) {SHARED}", "INSERT INTO rights VALUES (3)",
                       "CREATE ROW ACCESS POLICY p AS (x BIGINT) RETURNS BOOLEAN -> x IN (SELECT k FROM rights)",
-                      "ALTER TABLE t ADD ROW ACCESS POLICY p ON (k)"):
+                      f"ALTER TABLE {table} ADD ROW ACCESS POLICY p ON (k)"):
         s.sql(statement)
     for name in "cn0", "cn1":
         s.sql(f"ALTER SYSTEM DROP COMPUTE NODE '{engine.addresses[name]}'")
     with ThreadPoolExecutor(1) as pool:
-        query = pool.submit(profiled, s, "SELECT max(k) FROM t", ", query_timeout = 3", user="ada")
+        query = pool.submit(profiled, s, f"SELECT max(k) FROM {table}", ", query_timeout = 3")
         engine.wait("the lookup waits", lambda: any(row["State"] == "PENDING" for row in s.show("SHOW RUNNING QUERIES")))
         s.sql("SELECT sleep(3)")
         for name in "cn0", "cn1":
