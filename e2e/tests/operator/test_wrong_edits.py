@@ -59,12 +59,12 @@ class Kubelet(ProcessKubelet):
 
 
 class Site:
-    """Three FEs and three BEs. The BEs' file is empty, as the chart's is."""
+    """Three FEs, three BEs and a CN. The BEs' file is empty, as the chart's is."""
 
     def __init__(self, plane, kubelet, storage):
         self.plane, self.kubelet, self.namespace = plane, kubelet, kubelet.namespace
         self.conf = {"fe": "".join(line for line in storage.splitlines(keepends=True) if "_key" not in line) + KEY_FILES, "be": ""}
-        self.set_key("wrong")
+        self.set_key(S3_PASSWORD)
         for role in self.conf:
             self.add_line(role, "")
         self.declare(IMAGE)
@@ -79,7 +79,8 @@ class Site:
     def declare(self, image):
         fe, be = ({"image": image, "replicas": 3, "configMapInfo": conf_info(role), "terminationGracePeriodSeconds": 5}
                   for role in self.conf)
-        self.plane.apply([cr(self.namespace, starRocksFeSpec=fe | {"secrets": KEYS_MOUNT}, starRocksBeSpec=be)])
+        self.plane.apply([cr(self.namespace, starRocksFeSpec=fe | {"secrets": KEYS_MOUNT}, starRocksBeSpec=be,
+                             starRocksCnSpec={"image": IMAGE, "replicas": 1})])
 
     def sql(self, statement):
         host = self.kubelet.call("services/c-fe-service")["spec"]["clusterIP"]
@@ -94,6 +95,15 @@ class Site:
                 return True
         wait_until(statement, works, 120, every=1)
 
+    def until_it_fails(self, statement, words):
+        def fails():
+            try:
+                self.sql(statement)
+            except pymysql.Error as error:
+                return words in str(error)
+            return False
+        wait_until(f"{statement} fails", fails, 120, every=1)
+
     def containers(self, role):
         pods = self.kubelet.items("pods", f"?labelSelector=app.kubernetes.io/component={role}")
         return {pod["metadata"]["uid"]: pod["status"].get("containerStatuses", [{}])[0] | {"pod": pod["metadata"]["name"]} for pod in pods}
@@ -103,10 +113,12 @@ class Site:
         wait_until("a pod fails", lambda: any("waiting" in c.get("state", {}) for c in self.containers(role).values()), 120, every=1)
         old = {uid: c["pod"] for uid, c in self.containers(role).items() if c.get("ready")}
         assert len(old) == 2, old
-        uid, name = old.popitem()
+        self.restart(*old.popitem())
+
+    def restart(self, uid, name):
         self.plane.kubectl("-n", self.namespace, "delete", "pod", name, "--wait=false")
         wait_until(f"{name} returns", lambda: any(c["pod"] == name and new != uid and c.get("ready")
-                                                  for new, c in self.containers(role).items()), 120, every=1)
+                                                  for new, c in self.containers(name.split("-")[1]).items()), 120, every=1)
         self.until_it_works("INSERT INTO d.t VALUES (1)")
 
     def recovers(self):
@@ -126,15 +138,17 @@ def test_wrong_edits_leave_the_cluster_working(plane, plane_namespace, tmp_path)
                                  "--scaler-url=", "--metrics-bind-address=0", "--health-probe-bind-address=0")
         stack.callback(operator.stop)
         site = Site(plane, kubelet, minio.fe_conf)
-        before = uids(plane, plane_namespace)
         site.sql("CREATE DATABASE d")
         site.sql("CREATE TABLE d.t (k INT) PROPERTIES ('replication_num' = '3')")
         site.sql("CREATE TABLE d.shared (k INT) PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
-        with pytest.raises(pymysql.Error, match="SignatureDoesNotMatch"):
-            site.sql("INSERT INTO d.shared VALUES (1)")
+        before = uids(plane, plane_namespace)
+        site.set_key("wrong")
+        site.until_it_fails("INSERT INTO d.shared VALUES (1)", "SignatureDoesNotMatch")
+        site.restart(before.pop("c-fe-1"), "c-fe-1")
         site.set_key(S3_PASSWORD)
         site.until_it_works("INSERT INTO d.shared VALUES (1)")
-        assert uids(plane, plane_namespace) == before
+        site.recovers()
+        assert before.items() <= uids(plane, plane_namespace).items()
 
         for role, line in ("fe", "qe_max_connection = many"), ("be", "be_http_port = many"):
             site.add_line(role, line)
