@@ -8,6 +8,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/common/rpc.h"
 #include "engine/parser/dialect/error_position.h"
+#include "engine/parser/dialect/lex_rows.h"
 #include "engine/parser/dialect/minus.h"
 #include "lib/base/mem.h"
 
@@ -500,6 +501,7 @@ int sql_split(struct str *rest, struct str *ret, struct err *err)
 			starts = str_caseeqs(t.text, "START");
 		}
 		any = true;
+		sql_lex_skip_rows(&lx, &t);
 		end = lx.at;
 	}
 	*ret = (struct str){ rest->p + from, end - from };

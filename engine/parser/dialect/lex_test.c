@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/lex_rows.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/mem.h"
 
@@ -209,6 +210,49 @@ static void statements_are_cut(void **state)
 	assert_int_equal(sql_split(&rest, &one, &err), SQL_ERR(1064));
 }
 
+/* Returns the names and the operators other than punctuation, and then where and how the text ended. */
+static char *outline(struct str sql, bool skips, size_t *ret_calls)
+{
+	struct buf seen = BUF_INIT(SQL_TEXT_MAX);
+	struct sql_lexer lx;
+	struct sql_token t;
+	int rc = 0;
+	for (sql_lex_init(&lx, sql);
+	     (rc = sql_lex_next(&lx, &t, NULL)) == 0 && t.kind != SQL_TOK_END; ++*ret_calls) {
+		if (t.kind != SQL_TOK_STRING && t.kind != SQL_TOK_NUMBER &&
+		    !str_eqs(t.text, "NULL") && !strchr("(),-", *t.text.p))
+			(void)buf_addf(&seen, "%.*s ", STR_ARG(t.text));
+		if (skips)
+			sql_lex_skip_rows(&lx, &t);
+	}
+	(void)buf_addf(&seen, "%d %zu %zu %d", rc, lx.at, lx.tokens, lx.depth);
+	return buf_take(&seen);
+}
+
+static void skipping_rows_hides_no_name(void **state)
+{
+	static const char *const values[] = { "1",    "-2.50", "1e-7",   "1e",     "1e5x",
+		                              "NULL", "NULLS", "'a'",    "'a''b'", "'\\''",
+		                              "'),(", "';'",   "1 -- x", "--1",    "1/* ), */",
+		                              "t.c",  "1.",    "(1)",    "1);(2",  "",
+		                              "'\\",  "1||2",  "#\n1",   "N'x'" };
+	size_t calls[2] = { 0 };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(values) * ARRAY_LEN(values); i++) {
+		autofree char *sql =
+			xasprintf("INSERT INTO t VALUES (0),\n(1, 'a'), (%s, %s),(2,NULL),(3,4)",
+		                  values[i / ARRAY_LEN(values)], values[i % ARRAY_LEN(values)]);
+		/* Each prefix of some statements shows that nothing is read past the end. */
+		for (size_t len = i % ARRAY_LEN(values) ? strlen(sql) : 0; len <= strlen(sql);
+		     len++) {
+			autofree char *all = outline((struct str){ sql, len }, false, &calls[0]),
+				      *skipped = outline((struct str){ sql, len }, true, &calls[1]);
+			assert_string_equal(skipped, all);
+		}
+	}
+	assert_true(calls[1] < calls[0]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -218,6 +262,7 @@ int main(void)
 		cmocka_unit_test(lists_and_cases_are_bounded),
 		cmocka_unit_test(errors_name_the_place),
 		cmocka_unit_test(statements_are_cut),
+		cmocka_unit_test(skipping_rows_hides_no_name),
 	};
 	return cmocka_run_group_tests_name("engine/parser/dialect/lex", tests, NULL, NULL);
 }

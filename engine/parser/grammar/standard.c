@@ -1,5 +1,6 @@
 #include "engine/parser/grammar/standard.h"
 
+#include "engine/parser/dialect/lex_rows.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/standard_calls.h"
 #include "engine/parser/grammar/statement.h"
@@ -270,6 +271,7 @@ static bool may_have_trap(struct str sql)
 		if ((first == '|' || first == 'n' || first == 'd' || first == 'f') &&
 		    is(t, "|| " WIDENED_TYPES))
 			return true;
+		sql_lex_skip_rows(&lx, &t);
 	}
 	return false;
 }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "engine/parser/dialect/lex.h"
+#include "engine/parser/dialect/lex_rows.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/state/access/login.h"
@@ -340,6 +340,7 @@ static bool next_name(struct sql_lexer *lx, struct sql_token *t, struct buf *nam
 		if (part || name->len)
 			(void)buf_add(name, t->text.p, t->text.len < room ? t->text.len : room);
 		dot = !part;
+		sql_lex_skip_rows(lx, t);
 		if (sql_lex_next(lx, t, NULL) < 0)
 			t->kind = SQL_TOK_END;
 	}
