@@ -76,7 +76,7 @@ class Twins:
         for name, cursor, rows in zip(self.names, self.cursors, lists, strict=True):
             try:
                 count = cursor.execute(statement.format(t=name) + rows)
-                outcome = count, cursor.lastrowid, sorted(map(repr, cursor.fetchall())), cursor.connection.show_warnings()
+                outcome = count, cursor.lastrowid, sorted(map(repr, cursor.fetchall())), sorted(cursor.connection.show_warnings())
             except pymysql.MySQLError as error:
                 outcome = error.args[0], error.args[1].replace(name.rpartition(".")[2], "t")
             outcomes.append(outcome)
@@ -117,6 +117,21 @@ def test_random_numbers_are_stored_as_by_a_query(engine):
                              f"{chance.uniform(-9, 9):.{chance.randrange(17)}f}e{chance.randrange(-25, 25)}".replace("-0e", "1e")
                              .replace("-0.0e", "1e").replace("-0.00e", "1e"), number(14, 4) + "e0") for n in range(2500)])
     assert twins.both("SELECT * FROM {t}")[0] == 2500
+
+
+@pytest.mark.parametrize("db", ["d", "glue.d"])
+def test_numbers_are_rounded_and_counted_as_by_a_query(engine, db):
+    twins, chance = Twins(engine, "(n INT, i BIGINT, m DECIMAL(18, 2), wide DECIMAL(38, 4))", db), rng("rounding")
+
+    def number(places, forms):
+        """A third of the numbers are halfway between two values of the column."""
+        whole = chance.choice(("", "-")) + str(chance.randrange(1, 10 ** chance.randrange(1, 9)))
+        digits = "".join(chance.choices("0123456789", k=places)) + chance.choice(("5", "0", str(chance.randrange(10 ** 12))))
+        return chance.choice(forms).format(f"{whole}.{digits}")
+    forms = "{}", "{}e0", "'{}'"
+    outcome = twins.insert_converted([(str(n), number(0, forms[:2]), number(2, forms), number(4, forms)) for n in range(2000)])
+    assert len(outcome[3]) == 3
+    assert twins.both("SELECT * FROM {t}")[0] == 2000
 
 
 @pytest.mark.parametrize("kind", TABLES)

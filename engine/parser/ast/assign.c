@@ -340,7 +340,7 @@ void plan_assign_count(const json_t *source, json_t *converted, struct types_typ
 	json_t *rounded = any_rounded(source, have, type);
 	if (lost && rounded)
 		rounded = ast_new_case(ast_new_not_null(value), rounded, ast_new_null());
-	autofree char *changed = xasprintf("Rounded or truncated values in column '%s'", column),
+	autofree char *changed = xasprintf(PLAN_ROUNDED_LABEL, column),
 		      *invalid =
 			      xasprintf("Invalid values that became NULL in column '%s'", column);
 	plan_count_loss(converted, changed, rounded);

@@ -8,6 +8,8 @@
 
 /* Key of a VALUES node until it is bound: [{name, type, declared, strict, counted}…], the columns that an INSERT stores it in. */
 #define PLAN_VALUES_TARGETS "targets"
+/* The format of the label under which a column's rounded values are counted. */
+#define PLAN_ROUNDED_LABEL "Rounded or truncated values in column '%s'"
 
 /* Makes the conversions in e give NULL for a text such as 15/03/24, which is otherwise an error. Returns e. */
 json_t *plan_tolerate_short_years(json_t *e);

@@ -216,7 +216,7 @@ static int execute(struct attempt *a, const char *run_id)
 	if (rc == 0)
 		rc = commit(a, &q, answer);
 	if (rc == 0)
-		sql_warn_losses(a->cx.session, q.took);
+		sql_warn_losses(&q);
 	return sql_query_watched(&q, rc);
 }
 

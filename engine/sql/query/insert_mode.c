@@ -2,6 +2,7 @@
 
 #include "engine/parser/ast/assign.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/vars.h"
 #include "engine/sql/session/warnings.h"
@@ -127,10 +128,14 @@ void sql_count_losses(const struct sql_session *session, struct plan_query *q,
 		                             "BOOLEAN"));
 }
 
-void sql_warn_losses(struct sql_session *session, const json_t *stages)
+void sql_warn_losses(const struct sql_query *q)
 {
+	struct sql_session *session = q->cx->session;
+	if (!session)
+		return;
 	_cleanup_json_ json_t *sums = json_object();
-	DATA_EACH(stage, session ? stages : NULL) {
+	(void)json_object_update(sums, json_object_get(q->rows, "losses"));
+	DATA_EACH(stage, q->took) {
 		json_t *counts = json_object_get(stage, "losses");
 		for (void *at = json_object_iter(counts); at;
 		     at = json_object_iter_next(counts, at)) {

@@ -24,6 +24,7 @@ void sql_quote_rejected(const struct sql_session *session, struct plan_query *q,
 void sql_count_losses(const struct sql_session *session, struct plan_query *q,
                       const struct plan_target *targets, size_t n, bool lenient);
 /* One warning for each count. stages: the coordinator's profile of the write. */
-void sql_warn_losses(struct sql_session *session, const json_t *stages);
+struct sql_query;
+void sql_warn_losses(const struct sql_query *q);
 
 #endif

@@ -7,6 +7,7 @@
 #include "engine/common/exec/form.h"
 #include "engine/common/rpc.h"
 #include "engine/common/types/defaults.h"
+#include "engine/parser/ast/assign.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/sql/query/literal_value.h"
@@ -145,17 +146,21 @@ static bool add_value(struct conversion *c, struct column *column, size_t row)
 {
 	static const char zeros[sizeof(__int128)];
 	struct qp_cell cell = cell_at(c, column, row);
-	if (cell.kind == QP_CELL_DEFAULT && !column->has_default)
+	const bool is_default = cell.kind == QP_CELL_DEFAULT;
+	if (is_default && !column->has_default)
 		return false;
-	if (cell.kind == QP_CELL_DEFAULT)
+	if (is_default)
 		cell = column->fallback;
 	else if (cell.kind >= QP_CELL_STRING)
 		cell.text = unquote(c, cell.text);
 	if (cell.kind == QP_CELL_NULL)
 		return (column->is_nullable || column->is_generated) &&
 		       buf_add(&column->data, zeros, column->target.width) == 0;
+	const size_t rounded = column->target.rounded;
 	set_valid(column, row);
-	return sql_literal_put(&column->target, cell, &column->data);
+	/* Whether a rounded default is counted depends on how it is given, which the binder decides. */
+	return sql_literal_put(&column->target, cell, &column->data) &&
+	       (!is_default || column->target.rounded == rounded);
 }
 
 /* Returns true if no row gives the AUTO_INCREMENT column a value. Rows of which only some do are not converted. */
@@ -249,6 +254,19 @@ static bool has_unique_keys(const struct conversion *c, const json_t *merge)
 }
 
 /* == the input =============================================================================================== */
+static json_t *losses_of(const struct conversion *c)
+{
+	json_t *losses = json_object();
+	for (const struct column *column = c->columns; column < c->columns + c->n; column++) {
+		if (!column->target.rounded)
+			continue;
+		autofree char *label = xasprintf(PLAN_ROUNDED_LABEL, column->target.column.name);
+		json_object_set_new(losses, label,
+		                    json_integer((json_int_t)column->target.rounded));
+	}
+	return losses;
+}
+
 static int encode(const struct conversion *c, json_t **ret, struct err *err)
 {
 	autofree struct xchg_column *types = xcalloc(c->n, sizeof(*types));
@@ -270,9 +288,9 @@ static int encode(const struct conversion *c, json_t **ret, struct err *err)
 	    xchg_writer_block(w, 0, &(struct xchg_block){ (uint32_t)c->rows, vectors }, err) < 0 ||
 	    sql_held_base64(w, &data, err) < 0)
 		return err->code;
-	*ret = json_pack("{s:s, s:s, s:O, s:I, s:[{s:o}]}", "name", INPUT_NAME, "kind", "exchange",
-	                 "columns", columns, "rows", (json_int_t)c->rows, "parts", "data",
-	                 json_string_nocheck(data));
+	*ret = json_pack("{s:s, s:s, s:O, s:I, s:[{s:o}], s:o}", "name", INPUT_NAME, "kind",
+	                 "exchange", "columns", columns, "rows", (json_int_t)c->rows, "parts",
+	                 "data", json_string_nocheck(data), "losses", losses_of(c));
 	return 0;
 }
 

@@ -1,7 +1,7 @@
 /* The rows of INSERT … VALUES as an input of the writer, so that no statement is bound, printed and parsed for them.
  *
- * The rows are converted only if every value is stored as it is written (literal_value.h). Any other INSERT is bound as a query,
- * which therefore gives all errors and warnings about values and column lists. Thread: the statement's. */
+ * The rows are converted only if every value fits its column (literal_value.h). Any other INSERT is bound as a query,
+ * which therefore gives all errors about values and column lists. Thread: the statement's. */
 #pragma once
 
 #include "engine/parser/query/literal_rows.h"
@@ -18,7 +18,7 @@ struct sql_literal_insert {
 	void *arg;
 };
 
-/* *ret is an INPUT (rpc.h) with the table's columns, or NULL if the statement must be bound. */
+/* *ret is an INPUT (rpc.h) with the table's columns, or NULL if the statement must be bound. Its `losses` count the rounded values. */
 int sql_literal_rows_convert(const struct sql_literal_insert *in, json_t **ret, struct err *err);
 /* Makes the only task of a plan write that input. */
 void sql_literal_rows_attach(json_t *input, bool is_profiled, struct coord_stage *stage);

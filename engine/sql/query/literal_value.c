@@ -68,33 +68,38 @@ static bool is_number(struct qp_cell cell, struct number *ret)
 	return ret->digits && !(negative && ret->is_zero && !str_ends(s, "e0"));
 }
 
-/* Such a literal may be a DOUBLE, which identifies a decimal number of up to DBL_DIG digits. */
-static bool scale_real(struct str text, int scale, __int128 *ret)
+/* Such a literal may be a DOUBLE, which identifies a decimal number of up to DBL_DIG digits. One that ends with e0 always is, and is
+ * rounded as DuckDB's cast does it. */
+static enum types_fit scale_real(struct str text, int scale, __int128 *ret)
 {
 	static const double limit = 1e15;
 	double value = 0, factor = 1;
 	if (scale > DBL_DIG || types_fit_double(text, &value) != TYPES_EXACT)
-		return false;
+		return TYPES_INVALID;
 	for (int i = 0; i < scale; i++)
 		factor *= (double)RADIX;
 	const double scaled = round(value * factor);
-	if (!(fabs(scaled) < limit) || scaled / factor != value)
-		return false;
+	if (!(fabs(scaled) < limit))
+		return TYPES_INVALID;
 	*ret = (int64_t)scaled;
-	return true;
+	if (scaled / factor == value)
+		return TYPES_EXACT;
+	return str_ends(text, "e0") ? TYPES_TRUNCATED : TYPES_INVALID;
 }
 
-static bool put_exact(const struct sql_literal_target *t, struct qp_cell cell, struct buf *out)
+static bool put_exact(struct sql_literal_target *t, struct qp_cell cell, struct buf *out)
 {
 	struct number n;
 	__int128 value = 0;
 	if (!is_number(cell, &n) ||
 	    (cell.kind == QP_CELL_STRING && n.has_point && t->column.type != XCHG_DECIMAL))
 		return false;
-	const bool fits = n.has_exponent ? scale_real(cell.text, t->column.scale, &value)
-	                                 : types_fit_scaled(cell.text, t->column.scale, true,
-	                                                    &value) == TYPES_EXACT;
-	return fits && value >= t->min && value <= t->max && buf_add(out, &value, t->width) == 0;
+	const enum types_fit fit =
+		n.has_exponent ? scale_real(cell.text, t->column.scale, &value)
+			       : types_fit_scaled(cell.text, t->column.scale, true, &value);
+	t->rounded += fit == TYPES_TRUNCATED;
+	return fit != TYPES_INVALID && value >= t->min && value <= t->max &&
+	       buf_add(out, &value, t->width) == 0;
 }
 
 /* Longer literals may be rounded twice by the binder's conversion, or be rejected for a FLOAT (float_literals.h). */
@@ -177,7 +182,7 @@ static bool put_string(const struct sql_literal_target *t, struct qp_cell cell, 
 	       buf_add(out, cell.text.p, cell.text.len) == 0;
 }
 
-bool sql_literal_put(const struct sql_literal_target *t, struct qp_cell cell, struct buf *out)
+bool sql_literal_put(struct sql_literal_target *t, struct qp_cell cell, struct buf *out)
 {
 	switch (t->column.type) {
 	case XCHG_BOOLEAN:

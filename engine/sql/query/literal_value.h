@@ -1,7 +1,7 @@
 /* Converts a literal to a column's stored form with the parsers that loads use (common/types/fit.h).
  *
- * Only conversions that lose nothing are made. The binder's conversion stores the same value for these, and it alone rounds, warns and
- * reports errors. Thread: any. */
+ * The only loss is that numbers are rounded. The binder's conversion stores the same values, and it alone reports errors.
+ * Thread: a target belongs to one. */
 #pragma once
 
 #include "engine/common/exchange/format.h"
@@ -12,9 +12,10 @@ struct sql_literal_target {
 	size_t width;
 	size_t max_bytes; /* A string may have so many bytes; 0 if there is no limit. */
 	__int128 min, max;
+	size_t rounded; /* The number of values that have lost decimal places. */
 };
 
 /* declared may be NULL. */
 void sql_literal_target_init(struct sql_literal_target *t, const char *type, const char *declared);
 /* Appends the value, or returns false. The text of a string is without quotes and escapes. */
-bool sql_literal_put(const struct sql_literal_target *t, struct qp_cell cell, struct buf *out);
+bool sql_literal_put(struct sql_literal_target *t, struct qp_cell cell, struct buf *out);

@@ -363,7 +363,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert,
 		                                        json_object_get(answer, "objects"),
 		                                        insert->kind == META_TXN_OVERWRITE, named));
 	if (rc == 0)
-		sql_warn_losses(q->cx->session, q->took);
+		sql_warn_losses(q);
 	*ret_rows = (uint64_t)data_get_int(answer, "rows", 0);
 	return sql_query_watched(q, rc);
 }

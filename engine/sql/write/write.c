@@ -309,7 +309,7 @@ static int attempt(struct write *w)
 	if (rc == 0)
 		rc = finish(w, &q, &in, &txn, answer);
 	if (rc == 0)
-		sql_warn_losses(w->cx.session, q.took);
+		sql_warn_losses(&q);
 	return sql_query_watched(&q, rc);
 }
 
