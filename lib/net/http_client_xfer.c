@@ -346,6 +346,15 @@ static bool has_header(const struct http_call *call, const char *name)
 	return false;
 }
 
+/* To a distant service, sending such a file in vain costs less than a round trip for each one. */
+static bool is_small_upload(const struct http_xfer *x)
+{
+	enum { SMALL_BYTES = 64 * 1024 };
+	struct stat st;
+	return x->call.external && fstat(x->body_fd, &st) == 0 && S_ISREG(st.st_mode) &&
+	       st.st_size <= SMALL_BYTES;
+}
+
 static int set_headers(struct http_xfer *x, struct err *err)
 {
 	int rc = x->call.external ? add_header(x, HTTP_OTHER_USER ": 1", err) : 0;
@@ -363,7 +372,7 @@ static int set_headers(struct http_xfer *x, struct err *err)
 		                  x->call.content_type ? x->call.content_type : "");
 		rc = add_header(x, line, err);
 	}
-	bool streamed = x->call.body_file || x->call.read_body;
+	bool streamed = (x->call.body_file && !is_small_upload(x)) || x->call.read_body;
 	/* A file waits for "100 Continue", so that a refusal or a redirect costs no upload. */
 	if (rc == 0 && !has_header(&x->call, "Expect"))
 		rc = add_header(x, streamed ? "Expect: 100-continue" : "Expect:", err);

@@ -144,6 +144,35 @@ def test_an_unchanged_table_costs_one_small_request(lake):
             proxy.shutdown()
 
 
+def test_a_change_confirms_the_cached_table_and_sees_later_commits(lake):
+    append(lake, "folder", "changed", 1)
+    with StoreProxy(int(lake.endpoint.rpartition(":")[2])) as store:
+        lake.catalog("changing", {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/folder",
+                                  "aws.s3.endpoint": store.url})
+        cursor = lake.connect().cursor()
+        assert scalar(cursor, "SELECT sum(k) FROM changing.d.changed") == 1
+        store.reset()
+        assert cursor.execute("DELETE FROM changing.d.changed WHERE k = 2") == 0
+        assert ["metadata%2Fv" in request.path for request in store.seen] == [True]
+        append(lake, "folder", "changed", 2)
+        assert cursor.execute("DELETE FROM changing.d.changed WHERE k = 2") == 1
+        store.shutdown()
+
+
+def test_no_metadata_of_an_own_commit_is_downloaded(lake):
+    with StoreProxy(int(lake.endpoint.rpartition(":")[2])) as store:
+        lake.catalog("writing", {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/folder",
+                                 "aws.s3.endpoint": store.url})
+        lake.sql("CREATE TABLE writing.d.written AS SELECT 1 AS k UNION ALL SELECT 2")
+        store.reset()
+        for statement in "INSERT INTO {} VALUES (3), (4)", "DELETE FROM {} WHERE k = 3", "UPDATE {} SET k = 10 WHERE k = 1":
+            lake.sql(statement.format("writing.d.written"))
+        assert lake.scalar("SELECT sum(k) FROM writing.d.written") == 16
+        assert not [r.path for r in store.seen if r.method == "GET" and r.path.endswith((".avro", ".json"))]
+        assert lake.scalar("SELECT sum(k) FROM folder.d.written") == 16
+        store.shutdown()
+
+
 def test_a_failing_metastore_is_retried_and_then_reported(lake, glue):
     query = "SELECT sum(k) FROM proxied.d.shaky"
     append(lake, "glue", "shaky", 1)

@@ -6,6 +6,8 @@
 
 #include "engine/catalog/lake/lake.h"
 
+/* Forgets the table, unless the next lake_open() will confirm its version anyway. m is the table's metastore. */
+void lake_forget_unless_confirmed(struct lake *l, const struct metastore *m, int64_t id);
 /* Watches a table that the statement reads: lake_files() then records its test for the validation at commit. */
 void lake_watch(struct lake_table *t);
 /* Watches the statement's target table. Each file also gets its own description, with the "path" from its manifest. */

@@ -3,6 +3,7 @@
  * An FE has one request in flight for a table. Its response, or its failure, serves every statement that began before it was sent. */
 #include <assert.h>
 
+#include "engine/catalog/lake/change.h"
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/lake/written.h"
 #include "engine/catalog/metastore/jdbc.h"
@@ -41,6 +42,16 @@ void lake_forget(struct lake *l, int64_t id)
 {
 	autofree char *key = key_of_entry(l, id);
 	lake_keep(l, key, NULL);
+}
+
+/* A write needs keys that last, so lent ones are requested again. */
+void lake_forget_unless_confirmed(struct lake *l, const struct metastore *m, int64_t id)
+{
+	autofree char *key = key_of(id);
+	_cleanup_(lake_item_dropp) struct lake_item *cached = lake_cache(l, key);
+	if (!cached || !json_object_get(cached->json, "metadata") ||
+	    json_object_get(cached->json, "s3") || lake_interval_ms(m))
+		lake_forget(l, id);
 }
 
 static void take_keys(struct metastore *m, const json_t *table)

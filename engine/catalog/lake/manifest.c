@@ -1,6 +1,7 @@
 /* Manifests and manifest lists, read by the field ids of Iceberg's specification. */
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/lake/metrics.h"
+#include "engine/catalog/lake/written.h"
 
 enum { STATUS, SNAPSHOT, SEQUENCE, DATA_FILE, OF_ENTRY };
 enum {
@@ -133,6 +134,19 @@ static int list_read(struct str file, struct lake_item *to, struct err *err)
 }
 
 /* bytes: what its list says; -1: it is a list. A file that was cut between two blocks is whole to Avro. */
+static int parse(struct metastore *m, const json_t *job, struct str file, struct lake_item *to)
+{
+	const int64_t bytes = data_get_int(job, "bytes", 0);
+	int rc = 0;
+	if ((int64_t)file.len < bytes)
+		rc = err_set(m->err, -EBADMSG, "it is cut");
+	else if (bytes < 0)
+		rc = list_read(file, to, m->err);
+	else
+		rc = lake_manifest_read(file, data_get_bool(job, "once", false), to, m->err);
+	return rc < 0 ? err_wrap(m->err, "%s", data_text(job, "path")) : 0;
+}
+
 static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
 {
 	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX);
@@ -145,16 +159,7 @@ static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
 		               data_text(job, "path"), METASTORE_BYTES_MAX >> 20);
 	if (rc == -ENOENT) /* its snapshot may have expired */
 		return data_get_bool(job, "optional", false) ? 0 : (m->err->code = -ESTALE);
-	if (rc < 0)
-		return rc;
-	if ((int64_t)file.len < bytes)
-		rc = err_set(m->err, -EBADMSG, "it is cut");
-	else if (bytes < 0)
-		rc = list_read(buf_str(&file), to, m->err);
-	else
-		rc = lake_manifest_read(buf_str(&file), data_get_bool(job, "once", false), to,
-		                        m->err);
-	return rc < 0 ? err_wrap(m->err, "%s", data_text(job, "path")) : 0;
+	return rc < 0 ? rc : parse(m, job, buf_str(&file), to);
 }
 
 /* By catalog: another's keys may not open it. By UUID: a recreated table may reuse the path. */
@@ -165,6 +170,20 @@ static json_t *job_of(const struct lake_table *t, const char *path, int64_t byte
 	                  data_text(t->metadata, "table-uuid"), path);
 	return json_pack("{s:o, s:o, s:I}", "key", json_string_nocheck(key), "path",
 	                 json_string_nocheck(path), "bytes", (json_int_t)bytes);
+}
+
+static int parse_written(struct metastore *m, const json_t *job, struct lake_item *to)
+{
+	return parse(m, job, data_str(json_object_get(job, "file")), to);
+}
+
+int lake_keep_manifest(const struct lake_table *t, const char *path, struct str file, bool is_list)
+{
+	_cleanup_lake_items_ lake_items items = { 0 };
+	json_t *job = job_of(t, path, is_list ? -1 : (int64_t)file.len);
+	json_object_set_new(job, "file", json_stringn_nocheck(file.p, file.len));
+	_cleanup_json_ json_t *jobs = json_pack("[o]", job);
+	return lake_get_all(t, jobs, parse_written, &items);
 }
 
 /* Format version 1 could name manifests in the snapshot, without their partition specs. */

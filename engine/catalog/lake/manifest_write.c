@@ -1,5 +1,6 @@
 /* Writes manifests and manifest lists. Numbers are the specification's field ids. */
 #include "engine/catalog/lake/lake_priv.h"
+#include "engine/catalog/lake/written.h"
 #include "lib/base/fd.h"
 
 static json_t *field(int64_t id, const char *name, json_t *type)
@@ -312,18 +313,20 @@ static void add_counts(const json_t *entries, json_t *listed)
 
 /* == files =================================================================================================== */
 /* schema and meta are stolen. *ret: its path and size, as a list has them. */
-static int put(const struct lake_table *t, const char *prefix, json_t *schema, json_t *meta,
+static int put(const struct lake_table *t, bool is_list, json_t *schema, json_t *meta,
                const json_t *rows, json_t **ret)
 {
 	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX);
 	char uuid[FD_UUID];
 	fd_random_uuid(uuid);
-	autofree char *name = xasprintf("%s%s.avro", prefix, uuid),
+	autofree char *name = xasprintf("%s%s.avro", is_list ? "snap-" : "", uuid),
 		      *path = metastore_metadata_path(t->metadata, name);
 	json_object_set_new(meta, "format-version", json_string("2"));
 	int rc = avro_write(schema, meta, rows, &file, t->m->err);
 	json_decref(schema);
 	json_decref(meta);
+	if (rc == 0)
+		rc = lake_keep_manifest(t, path, buf_str(&file), is_list);
 	if (rc == 0)
 		rc = metastore_put(t->m, path, buf_str(&file));
 	if (rc == 0)
@@ -346,7 +349,7 @@ int lake_manifest_write(const struct lake_table *t, int64_t snapshot,
 	autofree char *schema = data_json_text(lake_current(t->metadata, "schemas", "schema-id",
 	                                                    "current-schema-id")),
 		      *fields = data_json_text(spec);
-	int rc = put(t, "", manifest_schema(t, spec, kind.deletes),
+	int rc = put(t, false, manifest_schema(t, spec, kind.deletes),
 	             json_pack("{s:s, s:s, s:o, s:o, s:s}", "schema", schema, "partition-spec",
 	                       fields, "schema-id",
 	                       json_sprintf("%d",
@@ -379,7 +382,7 @@ int lake_manifest_list_write(const struct lake_table *t, const json_t *list, jso
 	                         "509:contains_null:boolean 518:contains_nan:?boolean "
 	                         "510:lower_bound:?bytes 511:upper_bound:?bytes",
 	                         NULL);
-	return put(t, "snap-",
+	return put(t, true,
 	           record("manifest_file",
 	                  "500:manifest_path:string 501:manifest_length:long "
 	                  "502:partition_spec_id:int 517:content:int "

@@ -1,5 +1,5 @@
-/* The metadata file that this FE has last committed to a table. It grows with each snapshot, so the next statement does not download it,
- * and the next commit encodes only the new snapshot. */
+/* The files of this FE's last commit to a table, which the next statement does not download. The metadata file grows with each snapshot,
+ * so the next commit encodes only the new one. */
 #pragma once
 
 #include "engine/catalog/lake/lake_priv.h"
@@ -17,3 +17,5 @@ void lake_encoded_release(struct lake_encoded *e);
 void lake_keep_written(const struct lake_table *t, const struct lake_encoded *e, json_t *staged);
 /* Gives a TABLE its metadata, if it names the kept file. */
 void lake_take_written(const struct lake_table *t, json_t *table);
+/* manifest.c: caches a manifest or a manifest list that has just been written. */
+int lake_keep_manifest(const struct lake_table *t, const char *path, struct str file, bool is_list);
