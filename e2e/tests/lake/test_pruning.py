@@ -194,6 +194,19 @@ def test_a_condition_on_a_time_prunes_only_by_what_holds_all_day(both, partition
         assert unpruned and got == (months or got[0], unpruned), (condition, got[0])
 
 
+def test_a_decimal_literal_prunes_files_by_their_bounds(both):
+    both.cursor.execute("CREATE TABLE folder.d.priced (n INT, price DECIMAL(9, 2))")
+    both.duck.execute("CREATE TABLE priced (n INT, price DECIMAL(9, 2))")
+    for values in "(-2, -1.50), (-1, -1.25)", "(1, 1.25), (2, 1.50)", "(3, 1.51), (4, 9.00)":
+        both.cursor.execute(f"INSERT INTO folder.d.priced VALUES {values}")
+        both.duck.execute(f"INSERT INTO priced VALUES {values}")
+    for literal in "1.5", "1.505", "1.510", "-1.25", "-1.255", "2.0", "2.5", "-1.5", "1.51e0", ".5":
+        for condition in (f"{column} {op} {literal}" for column in ("n", "price") for op in ("=", "<>", "<", ">", "<=", ">=")):
+            expected_rows = both.duck.sql(f"SELECT n FROM priced WHERE {condition}").fetchall()
+            assert rows(both, f"SELECT n FROM folder.d.priced WHERE {condition}") == sorted(expected_rows, key=repr), condition
+    assert kept(both, "SELECT n FROM folder.d.priced WHERE price > 1.50") == 1
+
+
 @pytest.mark.parametrize("table", ["coded", "folder.d.coded"])
 def test_expressions_on_listed_values_prune(both, table):
     both.cursor.execute(f"CREATE TABLE {table} PARTITION BY (region, fy) AS SELECT k, nullif(concat('r', k % 3), 'r0') AS region, "

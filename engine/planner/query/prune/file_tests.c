@@ -89,9 +89,17 @@ static struct types_type type_of_literal(const json_t *e)
 	               : types_of(TYPES_UNKNOWN);
 }
 
+/* DuckDB reads a number with an exponent or too many digits as a DOUBLE. */
+static bool is_exact_number(const json_t *e)
+{
+	const char *text = plan_constant(e, "NUMERIC");
+	return text ? strlen(text) <= TYPES_DECIMAL_MAX && !strpbrk(text, "eE")
+	            : plan_constant(e, "INTEGER") != NULL;
+}
+
 static bool is_literal(const json_t *e)
 {
-	return plan_constant(e, "STRING") || plan_constant(e, "INTEGER") ||
+	return plan_constant(e, "STRING") || is_exact_number(e) ||
 	       type_of_literal(e).kind != TYPES_UNKNOWN;
 }
 
@@ -99,8 +107,7 @@ static bool is_literal(const json_t *e)
 static bool is_comparable(const json_t *e, struct types_type type)
 {
 	if (!ast_is(e, "CAST"))
-		return plan_constant(e, "STRING") ||
-		       (plan_constant(e, "INTEGER") && types_is_exact(type));
+		return plan_constant(e, "STRING") || (is_exact_number(e) && types_is_exact(type));
 	const struct types_type has = type_of_literal(e);
 	return has.kind == type.kind || (types_is_exact(has) && types_is_exact(type)) ||
 	       (types_is_time(has) && types_is_time(type));
