@@ -37,6 +37,22 @@ def test_each_mechanism_skips_rows(sql):
     assert skipped("SELECT * FROM facts ORDER BY k DESC LIMIT 3", "top-N") > 80000
 
 
+def test_a_runtime_filter_reaches_each_branch_of_a_union(sql):
+    sql(f"CREATE TABLE lines {SPREAD} AS SELECT g AS k, g % 100 AS v, (1 << 53) + g % 100 AS large {series(60000)}")
+    sql(f"CREATE TABLE kinds {SPREAD} AS SELECT g AS k, g % 50 AS kind, (1 << 53) + g AS large {series(99)}")
+
+    def joined(rows, key="k"):
+        """Returns the number of matches, and of rows that the scans have skipped."""
+        query = f"SELECT u.k FROM ({rows}) u JOIN kinds d ON u.v = d.{key} WHERE d.kind = 4"
+        return len(sql(query)), sum(map(int, re.findall(r"(\d+) by runtime filters", str(sql("EXPLAIN ANALYZE " + query)))))
+    branch = "SELECT k, v FROM lines"
+    assert joined(" UNION ALL ".join([branch] * 6)) == (6 * 1200, 6 * 58800)
+    assert joined(f"{branch} UNION ALL SELECT k, v + 1 FROM lines") == (2400, 58800)
+    assert joined(f"{branch} UNION ALL {branch} ORDER BY k LIMIT 20") == (2, 0)
+    # As DOUBLEs, three of these values equal each key.
+    assert joined("SELECT k, large AS v FROM lines UNION ALL SELECT k, CAST(v AS DOUBLE) FROM lines", "large")[0] > 1200
+
+
 def test_a_thousand_columns(sql):
     sql(f"CREATE TABLE wide (k INT, {', '.join(f'c{i} BIGINT' for i in range(1, 1000))}) {SPREAD}")
     sql(f"INSERT INTO wide SELECT g, {', '.join(f'g + {i}' for i in range(1, 1000))} {series(20000)}")

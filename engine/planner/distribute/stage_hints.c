@@ -23,13 +23,14 @@ static bool groups_by(const struct rel *n, uint32_t col)
 	return false;
 }
 
-enum { ORIGINS_MAX = 4 };
+/* Joins and WITH entries are followed for a few origins. The branches of a UNION ALL may add more. */
+enum { ORIGINS_MAX = 4, BRANCHES_MAX = 64 };
 
 struct origins {
 	struct origin {
 		const struct rel *leaf;
 		uint32_t col;
-	} v[ORIGINS_MAX];
+	} v[BRANCHES_MAX];
 	size_t n;
 	bool filtered; /* they receive a filter, so each may have only some of the rows */
 	const struct hinter *stage; /* not NULL: its own WITH entries may give a filter too */
@@ -50,7 +51,7 @@ static void find_origins(const struct rel *n, uint32_t col, struct origins *out)
 	if (entry && rel_cols_has(&n->cols, col) && out->entries++ < ORIGINS_MAX) {
 		find_origins(entry, n->maps[0].v[rel_cols_find(&n->cols, col)], out);
 	} else if (n->op == REL_SCAN || n->op == REL_EXCHANGE || n->op == REL_REF) {
-		if (rel_cols_has(&n->cols, col) && out->n < ORIGINS_MAX)
+		if (rel_cols_has(&n->cols, col) && out->n < BRANCHES_MAX)
 			out->v[out->n++] = (struct origin){ n, col };
 	} else if (n->op == REL_JOIN) {
 		bool right = !rel_cols_has(&n->kids[0]->cols, col);

@@ -2,6 +2,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/planner/query/prune/derive.h"
 #include "lib/data/json.h"
 #include "lib/data/member.h"
 
@@ -101,7 +102,7 @@ static const json_t *origin_of(const struct hinter *h, const json_t *e)
 	               : origin_of(h, item_named(json_object_get(h->derived, relation), column));
 }
 
-static void require_result(struct hinter *h, const json_t *select, const json_t *item,
+static void require_column(struct hinter *h, const json_t *query, const char *column,
                            const json_t *key);
 
 /* A row of the table reference matters only if e equals key. Below an outer join too: the NULLs that take its place equal nothing. */
@@ -118,19 +119,37 @@ static void require(struct hinter *h, const json_t *ref, const json_t *e, const 
 	} else if (data_is(ref, "table_name", relation) && plan_query_find(h->q, relation)) {
 		plan_hint_join(h->all, relation, column, from, name);
 	} else if (select && data_is(ref, "alias", relation)) {
-		require_result(h, select, item_named(select, column), key);
+		require_column(h, select, column, key);
 	}
+}
+
+static bool picks_rows(const json_t *query)
+{
+	DATA_EACH(m, json_object_get(query, "modifiers"))
+		if (!is_type(m, "ORDER_MODIFIER") &&
+		    (!is_type(m, "DISTINCT_MODIFIER") || has(m, "distinct_on_targets")))
+			return true;
+	return false;
 }
 
 static void require_result(struct hinter *h, const json_t *select, const json_t *item,
                            const json_t *key)
 {
-	DATA_EACH(m, json_object_get(select, "modifiers"))
-		if (!is_type(m, "ORDER_MODIFIER") &&
-		    (!is_type(m, "DISTINCT_MODIFIER") || has(m, "distinct_on_targets")))
-			return;
-	if (is_plain(select))
+	if (!picks_rows(select) && is_plain(select))
 		require(h, json_object_get(select, "from_table"), item, key);
+}
+
+/* The branches of a UNION name their columns alike. A converted value may equal a key that the branch's own value does not.
+ * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
+static void require_column(struct hinter *h, const json_t *query, const char *column,
+                           const json_t *key)
+{
+	if (!data_is(query, "setop_type", "UNION"))
+		require_result(h, query, item_named(query, column), key);
+	else if (!picks_rows(query) &&
+	         json_object_get(json_object_get(query, PLAN_SAME_TYPES), column))
+		DATA_EACH(branch, json_object_get(query, "children"))
+			require_column(h, branch, column, key);
 }
 
 static bool implies(const json_t *e, const json_t *conjunct)
