@@ -115,32 +115,32 @@ void duck_stage_rows(const struct duck_stage *s, struct buf *sql)
 	duck_merge_write(sql, s->columns, merge, buf_cstr(&rows));
 }
 
-/* "a", "b": the named columns, or all when `names` is empty and `all`. */
-static int name_list(const struct duck_columns *columns, const json_t *names, bool all,
-                     const char *prefix, const char *suffix, struct buf *sql, struct err *err)
+/* The arguments of RPC_BUCKET_HASH. No reader computes the buckets of a random distribution, so its columns need not become text. */
+static int add_keys(const struct duck_columns *columns, const json_t *names, struct buf *sql,
+                    struct err *err)
 {
-	size_t n = json_array_size(names);
-	for (size_t i = 0; i < (n ? n : all ? columns->n : 0); i++) {
-		const char *name =
-			n ? json_string_value(json_array_get(names, i)) : columns->v[i].name;
-		size_t at = duck_columns_find(columns, name ? name : "");
+	for (size_t i = 0; !json_array_size(names) && i < columns->n; i++) {
+		(void)buf_adds(sql, i ? ", " : "");
+		duck_ident(sql, columns->v[i].name);
+	}
+	DATA_EACH(given, names) {
+		const char *name = json_is_string(given) ? json_string_value(given) : "";
+		const size_t at = duck_columns_find(columns, name);
 		if (at == columns->n)
-			return err_set(err, -EINVAL, "output: no column %s", name ? name : "?");
-		(void)buf_addf(sql, "%s%s", i ? ", " : "", prefix);
+			return err_set(err, -EINVAL, "output: no column %s", name);
+		(void)buf_adds(sql, given_at ? ", CAST(" : "CAST(");
 		duck_ident(sql, columns->v[at].name);
-		(void)buf_adds(sql, suffix);
+		(void)buf_adds(sql, " AS VARCHAR)");
 	}
 	return 0;
 }
 
-/* RPC_BUCKET_HASH over the distribution columns (all, for a random distribution). */
 int duck_stage_select(const struct duck_stage *s, int64_t buckets, struct buf *sql, struct err *err)
 {
 	const json_t *output = s->output;
 	const struct duck_columns *columns = s->columns;
 	_cleanup_buf_ struct buf keys = BUF_INIT(DUCK_SQL_MAX);
-	int rc = name_list(columns, data_get(output, "distribution"), true, "CAST(", " AS VARCHAR)",
-	                   &keys, err);
+	int rc = add_keys(columns, data_get(output, "distribution"), &keys, err);
 	if (rc < 0)
 		return rc;
 	(void)buf_addf(sql,
