@@ -72,6 +72,12 @@ REPORTS = {
     "totals_band": (2, f"SELECT d1.label, total > 19000, sum(amount) FROM journal f {JOINS} JOIN ({TOTALS}) t USING (d0_key) "
                        "GROUP BY 1, 2"),
     "totals_top": (2, f"SELECT side, sum(amount) FROM ({TOTALS} ORDER BY 2 DESC LIMIT 40) t JOIN journal USING (d0_key) GROUP BY 1"),
+    "totals_correlated": (1, "SELECT k, fee FROM journal j WHERE units > 1 AND fee > "
+                             "(SELECT avg(fee) + 0.4 * max(fee) FROM journal h WHERE h.side = j.side AND h.units <> 2)"),
+    "totals_correlated_max": (1, "SELECT k, fee FROM journal j WHERE units > 1 AND fee = "
+                                 "(SELECT max(fee) FROM journal h WHERE h.side = j.side AND h.d1_key = j.d1_key)"),
+    "totals_correlated_count": (1, "SELECT k, (SELECT count(*) FROM journal h WHERE h.d0_key = j.d0_key AND h.d0_key < 'K-5') "
+                                   "FROM journal j WHERE units > 1"),
     "totals_scalar": (2, "SELECT side, sum(amount) FROM journal WHERE units < (SELECT max(units) FROM journal) GROUP BY 1"),
     "cte_nested": (2, f"SELECT max(total) FROM (WITH c AS (SELECT * FROM actuals WHERE flag) {TWICE}) x"),
     "cte_union": (4, f"WITH c AS (SELECT * FROM {SCENARIOS}) {TWICE}"),
@@ -92,6 +98,28 @@ def test_each_scan_aggregates(model, report):
     both, (scans, sql) = model[0], REPORTS[report]
     assert not both.difference(sql)
     assert aggregated(both, sql) == scans, both.profile(sql)
+
+
+def test_totals_of_other_keys_cannot_fail_a_correlated_subquery(model):
+    both = model[0]
+    both.create("spoiled", "SELECT k, (k % 4)::INT AS part, if(k % 4 = 3, 9000000000000000000, k) AS v FROM range(9000) r(k)",
+                *LAYOUTS[both.name])
+    both.cursor.execute("ANALYZE TABLE spoiled")
+    query = "SELECT k FROM spoiled a WHERE v < 9000 AND v * 2 = (SELECT max({}) FROM spoiled b WHERE b.part = a.part)"
+    assert not both.difference(query.format("v * 2"), query.format("v::HUGEINT * 2"))
+
+
+@pytest.mark.parametrize("having", ["{} > 1", "{} >= 2 AND count(*) > 2", "{} < 2", "{} <= 1 OR max(k) = 7", "{} > 2", "{} = 1"])
+def test_a_search_for_duplicates_agrees_with_duckdb(model, having):
+    both = model[0]
+    rows = "(SELECT k % 9000 AS g, k, side, fee, nullif(units % 2, 0) AS sparse FROM actuals) t"
+    for column in "side", "fee", "sparse", "side":  # The repeated query has a cached plan.
+        assert not both.difference(f"SELECT g, count(*) FROM {rows} GROUP BY 1 HAVING {having.format(f'count(DISTINCT {column})')}")
+
+
+def test_a_single_task_finds_duplicates_without_counting_them(model):
+    profile = model[0].profile("SELECT n % 7 FROM d0 GROUP BY 1 HAVING count(DISTINCT label) > 1")
+    assert "min(label)" in profile, profile
 
 
 def test_partial_sums_of_an_average_are_exact(model):

@@ -4,7 +4,7 @@ import pathlib
 
 import pymysql
 import pytest
-from faults_fixture import Faulty
+from faults_fixture import Faulty, rng
 
 SHARED = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 KINDS = {"local": "DISTRIBUTED BY HASH(k) BUCKETS 2", "shared": SHARED, "buckets": f"DISTRIBUTED BY HASH(k) BUCKETS 4 {SHARED}"}
@@ -83,6 +83,30 @@ def test_a_row_is_not_changed_twice(engine, kind):
         with pytest.raises(pymysql.MySQLError, match="1213"):
             cursor.execute("COMMIT")
     assert engine.sql(f"SELECT count(*), max(v) FROM {t}") == ((9, 9),)
+
+
+@pytest.mark.parametrize("kind", ["local", "shared"])
+def test_one_writer_and_a_distributed_merge_reject_the_same_matches(engine, kind):
+    chance, outcomes = rng(kind), set()
+    tables = [create(engine, f"matched_{kind}_{seed}", kind, 10) for seed in (0, 1)]
+    clauses = ("WHEN MATCHED AND s.n < 2 THEN DELETE", "WHEN MATCHED AND s.n > 2 THEN UPDATE SET v = s.n",
+               "WHEN NOT MATCHED THEN INSERT (k, v) VALUES (s.k, s.n)")
+    for _ in range(16):
+        source = " UNION ALL ".join(f"SELECT {chance.randrange(4, 14)} AS k, {chance.randrange(5)} AS n" for _ in range(5))
+        merge = f"MERGE INTO {{}} t USING ({source}) s ON s.k = t.k " + " ".join(chance.sample(clauses, chance.randint(1, 3)))
+        seen = []
+        for seed, t in enumerate(tables):
+            with engine.connect(init_command=f"SET roost_plan_seed = {seed}") as c, c.cursor() as cursor:
+                try:
+                    outcome = cursor.execute(merge.format(t))
+                except pymysql.MySQLError as error:
+                    outcome = error.args
+            seen.append((outcome, engine.sql(f"SELECT k, v FROM {t} ORDER BY k, v")))
+        assert seen[0] == seen[1], merge
+        outcomes.add(type(outcome))
+    assert int in outcomes
+    with pytest.raises(pymysql.MySQLError, match="several source rows match"):
+        engine.sql(f"MERGE INTO {tables[0]} t USING (SELECT 1 AS k UNION ALL SELECT 1) s ON s.k = t.k WHEN MATCHED THEN DELETE")
 
 
 @pytest.mark.parametrize("kind", ["local", "shared"])

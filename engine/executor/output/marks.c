@@ -31,6 +31,7 @@ struct marks {
 	pthread_mutex_t lock;
 	VEC(struct file) files; /* by number */
 	uint64_t marked, dropped;
+	const char *marked_twice; /* The message if the query has left this check to the writer. */
 };
 
 static struct {
@@ -110,7 +111,10 @@ static void mark(duckdb_function_info info, duckdb_data_chunk in, duckdb_vector 
 		const int64_t id = DUCK_AT(int64_t, &ids, i);
 		if (!f || f->number != id >> RPC_ROW_ID_SHIFT)
 			f = file_numbered(m, id >> RPC_ROW_ID_SHIFT);
-		roaring_bitmap_add(f->rows, (uint32_t)id);
+		if (!roaring_bitmap_add_checked(f->rows, (uint32_t)id) && m->marked_twice) {
+			duckdb_scalar_function_set_error(info, m->marked_twice);
+			break;
+		}
 		m->marked++;
 	}
 	pthread_mutex_unlock(&m->lock);
@@ -246,7 +250,9 @@ static int write_rows(struct duck_task *t, const struct marks *m, const json_t *
 
 int duck_output_marks(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
 {
-	_cleanup_(marks_close) struct marks m = { .lock = PTHREAD_MUTEX_INITIALIZER };
+	_cleanup_(marks_close) struct marks m = { .lock = PTHREAD_MUTEX_INITIALIZER,
+		                                  .marked_twice =
+		                                          data_get_str(output, "marked_twice") };
 	marks_open(&m);
 	int rc = duck_check_fragment(t, err);
 	if (rc == 0)

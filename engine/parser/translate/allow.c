@@ -42,7 +42,7 @@ static const struct kind nodes[] = {
 	{ "SELECT_NODE",
 	  "modifiers:M cte_map:C select_list:E from_table:R where_clause:E group_expressions:E "
 	  "group_sets:S aggregate_handling=STANDARD_HANDLING|FORCE_AGGREGATES having:E qualify:E "
-	  "modes:S" },
+	  "modes:S marks_once:S" },
 	{ "SET_OPERATION_NODE",
 	  "modifiers:M cte_map:C setop_type=UNION|EXCEPT|INTERSECT left:N right:N setop_all:S "
 	  "children:N" },

@@ -11,6 +11,7 @@
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/planner/query/one_task.h"
 #include "engine/planner/query/prune/scan.h"
 #include "engine/planner/query/unnest.h"
 #include "lib/data/json.h"
@@ -67,7 +68,8 @@ json_t *plan_generic_task(struct plan_generic *g, json_t *pruning, json_t **ret_
 	g->pruning = pruning;
 	g->output = plan_exchange_output();
 	g->task = q.node;
-	return ast_new_statement(plan_use_kernels(&q, plan_lower_unnest(q.node)));
+	_cleanup_json_ json_t *select = plan_for_one_task(q.node, NULL);
+	return ast_new_statement(plan_use_kernels(&q, plan_lower_unnest(select)));
 }
 
 static struct plan_generic_run run_of(const struct plan_query *q, const json_t *parameters)

@@ -17,6 +17,7 @@
 #include "engine/planner/query/filters.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/planner/query/one_task.h"
 #include "engine/planner/query/rename.h"
 #include "engine/planner/query/unnest.h"
 #include "engine/planner/querycache/split.h"
@@ -84,9 +85,10 @@ static int gather(struct planner *p, size_t node, const char *why)
 		                       : "constant: no table is read");
 	_cleanup_json_ json_t *hints = plan_hints(p->q);
 	f->described = p->in->explains ? plan_describe(p) : NULL;
-	f->ast = ast_new_statement(plan_use_kernels(p->q, plan_lower_unnest(p->q->node)));
-	f->form = filters_form(p->q, hints);
 	f->output = p->in->output ? json_incref(p->in->output) : plan_exchange_output();
+	_cleanup_json_ json_t *select = plan_for_one_task(p->q->node, f->output);
+	f->ast = ast_new_statement(plan_use_kernels(p->q, plan_lower_unnest(select)));
+	f->form = filters_form(p->q, hints);
 	struct coord_task *task = coord_stage_task(f, node);
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_scan *s = &p->q->scans[i];

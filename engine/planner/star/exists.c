@@ -206,7 +206,10 @@ static bool correlate_all(struct distributor *s, struct rel *n, bool aggregated)
 
 void plan_preagg_correlate(struct distributor *s)
 {
-	if (!s->p->in->preagg_rows || !correlate_all(s, s->q->root, false))
+	if (!s->p->in->preagg_rows)
+		return;
+	const bool has_totals = plan_preagg_totals_first(s, s->q->root);
+	if (!correlate_all(s, s->q->root, false) && !has_totals)
 		return;
 	s->q->root = plan_sink_entries(s->q->root);
 	rel_prune(s->q);

@@ -474,6 +474,34 @@ static bool has_selective_input(const struct rewriting *r, const struct rel *n)
 	return any;
 }
 
+/* Counts the inputs other than the scans' results, and returns the last of them in *ret.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static size_t count_inputs(const struct rewriting *r, const struct rel *n, const struct rel **ret)
+{
+	size_t inputs = n->op == REL_SCAN || n->op == REL_EXCHANGE ||
+	                (n->op == REL_REF && r->stage->input(r->stage->arg, n));
+	for (size_t i = 0; i < r->results.n; i++)
+		inputs -= n == r->results.v[i];
+	if (inputs)
+		*ret = n;
+	for (size_t i = first_own(r, n); i < n->n_kids; i++)
+		inputs += count_inputs(r, n->kids[i], ret);
+	return inputs;
+}
+
+/* Whether rows are compared with their totals. A runtime filter from so many rows would pass most keys. */
+static bool covers_groups(const struct rewriting *r, const struct rel *top)
+{
+	const struct rel *rows = NULL;
+	bool all = count_inputs(r, top, &rows) == 1 && rows->op == REL_SCAN && rows->rows >= 0;
+	for (size_t i = 0; all && i < r->replacements.n; i++) {
+		const struct rel *totals = r->replacements.v[i].aggregate;
+		all = totals->op == REL_AGG && totals->n_groups && totals->rows >= 0 &&
+		      totals->rows * (double)ROWS_PER_MEMBER <= rows->rows;
+	}
+	return all;
+}
+
 /* A row that is not among the first of its task is not among the first of all. */
 static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 {
@@ -519,7 +547,8 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	for (size_t i = 0; qualifies && !r.unaggregated && !s->n_workers && i < r.lesser.n; i++)
 		rewrite_lesser(&r, r.lesser.v[i]);
 	const struct rel *other = qualifies ? replaced(&r, top) : NULL;
-	if (other && r.unaggregated && (!r.results.n || has_selective_input(&r, other)))
+	if (other && r.unaggregated &&
+	    (!r.results.n || (has_selective_input(&r, other) && !covers_groups(&r, other))))
 		other = NULL;
 	if (!other && !r.results.n)
 		other = rank_early(&r, top);

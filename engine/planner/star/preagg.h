@@ -13,6 +13,8 @@ enum { PLAN_DIMENSION_SHARE = 5 };
 bool plan_is_plain_scan(const struct plan_scan *s);
 /* exists.c: a rule that turns EXISTS on small tables into joins that read the facts once. */
 void plan_preagg_correlate(struct distributor *s);
+/* totals.c: a part of that rule, for the aggregates of correlated subqueries. Returns whether it has changed the tree. */
+bool plan_preagg_totals_first(struct distributor *s, struct rel *n);
 /* star_partial.c: a rule that puts partial aggregates below UNION ALL and outer joins. */
 void plan_preagg_expose(struct distributor *s);
 /* Whether all joins below an estimated aggregate are likely to become lookups. Eager aggregation would prevent that. */

@@ -1,6 +1,7 @@
 /* The hint of a query that is one task, and how tasks receive a hint. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/query/correlated.h"
 #include "engine/planner/query/rename.h"
 #include "engine/planner/star/preagg.h"
 #include "engine/planner/star/star.h"
@@ -40,6 +41,10 @@ static int count_aggregations(void *arg, json_t *node, struct err *err)
 	(void)err;
 	n->selects += data_is(node, "type", "SELECT_NODE") && plan_select_aggregates(node);
 	n->grouping += json_array_size(json_object_get(node, "group_expressions")) > 0;
+	/* DuckDB groups it by the columns that it compares with the outer row. */
+	json_t *scalar =
+		data_is(node, "subquery_type", "SCALAR") ? data_get(node, "subquery.node") : NULL;
+	n->grouping += scalar && plan_select_aggregates(scalar) && plan_is_correlated(scalar);
 	n->sets +=
 		data_is(node, "subquery_type", "EXISTS") || data_is(node, "subquery_type", "ANY");
 	if (!data_is(node, "type", "SET_OPERATION_NODE"))

@@ -4,6 +4,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/query/one_task.h"
 #include "engine/sql/dml/defaults.h"
 #include "engine/sql/query/float_literals.h"
 #include "lib/data/json.h"
@@ -246,6 +247,13 @@ static json_t *new_key(const struct builder *b, size_t column)
 	return key;
 }
 
+static json_t *twice_message(const struct builder *b)
+{
+	return json_sprintf(
+		"MERGE cannot change a row of table %s twice: several source rows match it%s",
+		alias_of(b), json_array_size(b->new_keys) ? ", or insert the same key" : "");
+}
+
 /* A MERGE must not change a row twice, nor insert a key twice. An UPDATE or DELETE takes any one of a row's matches. */
 static json_t *one_match(const struct builder *b, size_t row)
 {
@@ -261,13 +269,11 @@ static json_t *one_match(const struct builder *b, size_t row)
 	                               ast_new_int(1));
 	if (!b->merges)
 		return once;
-	autofree char *why = xasprintf(
-		"MERGE cannot change a row of table %s twice: several source rows match it%s",
-		alias_of(b), inserts_keys ? ", or insert the same key" : "");
+	_cleanup_json_ json_t *why = twice_message(b);
 	if (!inserts_keys)
 		once = ast_new_case(not_null(numbered(MATCHED, row)), once,
 		                    is_null(numbered(MATCHED, row)));
-	return ast_new_call2("assert_true", once, ast_new_string(why));
+	return ast_new_call2("assert_true", once, ast_new_string(json_string_value(why)));
 }
 
 /* The derived table MATCHED: the columns of `rows` for each row that changes, and then ROW. */
@@ -289,6 +295,8 @@ static json_t *matched(const struct builder *b, enum target_form form)
 	json_t *once = ast_new_select(json_pack("[o]", ast_new_star()), all,
 	                              not_null(numbered(MATCHED, n)));
 	json_object_set_new(once, "qualify", one_match(b, row));
+	if (b->merges && b->c->marking)
+		json_object_set_new(once, PLAN_MARKS_ONCE, twice_message(b));
 	return ast_new_subquery(once, MATCHED);
 }
 

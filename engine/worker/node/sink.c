@@ -42,13 +42,13 @@ void node_sink_abandon(struct node_ctx *c)
 json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 {
 	json_t *request = json_pack("{s:O}", "kind", json_object_get(output, "kind"));
-	static const char *const same[] = { "partitions",      "keys",       "codec",
-		                            "columns",         "sort",       "distribution",
-		                            "rows_per_object", "merge",      "route",
-		                            "compression",     "index",      "lake",
-		                            "unload",          "compaction", "import",
-		                            "buckets",         "split_rows", "marks",
-		                            "data_files" };
+	static const char *const same[] = { "partitions",      "keys",        "codec",
+		                            "columns",         "sort",        "distribution",
+		                            "rows_per_object", "merge",       "route",
+		                            "compression",     "index",       "lake",
+		                            "unload",          "compaction",  "import",
+		                            "buckets",         "split_rows",  "marks",
+		                            "data_files",      "marked_twice" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)
