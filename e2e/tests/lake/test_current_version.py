@@ -170,6 +170,9 @@ def test_no_metadata_of_an_own_commit_is_downloaded(lake):
         assert lake.scalar("SELECT sum(k) FROM writing.d.written") == 16
         assert not [r.path for r in store.seen if r.method == "GET" and r.path.endswith((".avro", ".json"))]
         assert lake.scalar("SELECT sum(k) FROM folder.d.written") == 16
+        store.reset()
+        lake.sql("DELETE FROM writing.d.written WHERE k = 2")
+        assert not [r.path for r in store.seen if r.method == "GET" and r.path.endswith("version-hint.text")]
         store.shutdown()
 
 

@@ -111,10 +111,30 @@ static bool has_same_file(const struct lake_item *old, json_t *table)
 	return json_equal(whole, old->json);
 }
 
+/* Lent keys and the catalog's settings are still read once in LAKE_FRESH_S. */
+static bool may_probe(const struct metastore *m, const struct lake_item *old)
+{
+	return m->kind->probe && json_object_get(old->json, "metadata") && lake_fresh_ms(m) &&
+	       (clock_mono_ms() - old->loaded_ms) / 1000 < LAKE_FRESH_S && !lake_interval_ms(m);
+}
+
+/* A folder catalog needs three requests to find a version, but one to confirm it. Returns 0 or METASTORE_CHANGED. */
+static int confirm_file(const struct lake_table *t)
+{
+	return t->item && *data_text(t->item->json, "metadata_etag") && may_probe(t->m, t->item)
+	               ? t->m->kind->probe(t->m, t->item->json, &(uint64_t){ 0 })
+	               : METASTORE_CHANGED;
+}
+
 int lake_load_again(const struct lake_table *t, json_t **ret)
 {
 	_cleanup_json_ json_t *table = NULL;
-	int rc = t->m->kind->table(t->m, data_text(t->is, "db"), data_text(t->is, "name"), &table);
+	int rc = confirm_file(t);
+	if (rc == 0)
+		*ret = json_copy(t->item->json);
+	if (rc != METASTORE_CHANGED)
+		return rc;
+	rc = t->m->kind->table(t->m, data_text(t->is, "db"), data_text(t->is, "name"), &table);
 	if (rc < 0)
 		return rc;
 	json_object_set_new(table, "catalog", json_integer(t->catalog));
@@ -162,13 +182,6 @@ static bool is_unchanged(const struct metastore *m, const json_t *old, json_t *t
 {
 	return has_commits(table) &&
 	       (json_equal(old, table) || differs_only_in_keys(m, old, table));
-}
-
-/* Lent keys and the catalog's settings are still read once in LAKE_FRESH_S. */
-static bool may_probe(const struct metastore *m, const struct lake_item *old)
-{
-	return m->kind->probe && json_object_get(old->json, "metadata") && lake_fresh_ms(m) &&
-	       (clock_mono_ms() - old->loaded_ms) / 1000 < LAKE_FRESH_S && !lake_interval_ms(m);
 }
 
 /* *ret stays NULL if a probe has confirmed `old`, which may be NULL. */
