@@ -5,6 +5,7 @@
 #include "engine/executor/functions/exact_batch.h"
 #include "engine/executor/functions/operand.h"
 #include "engine/executor/functions/values.h"
+#include "engine/executor/types/named.h"
 #include "lib/base/mem.h"
 
 enum { BATCH_ROWS = 256, TYPE_TEXT = 64 };
@@ -107,7 +108,7 @@ static void resolve(duckdb_v2_function_bind_info_handle info,
 	char name[TYPE_TEXT];
 	if (read_call(info, &(struct call){ 0 }, name, error) &&
 	    !duckdb_v2_context_get_factory(context, &factory, error) &&
-	    !duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR(name), &type, error))
+	    duck_type_named(factory, name, &type, error))
 		(void)duckdb_v2_scalar_function_resolve_types_set_return_type(result, type, error);
 }
 

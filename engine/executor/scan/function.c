@@ -1,16 +1,14 @@
 #include "engine/executor/scan/function.h"
 
 #include <errno.h>
-#include <pthread.h>
 
 #include "engine/common/segment/locator.h"
 #include "engine/executor/scan/output.h"
 #include "engine/executor/scan/pushdown.h"
 #include "engine/executor/scan/top.h"
-#include "lib/base/map.h"
+#include "engine/executor/types/named.h"
 
 enum {
-	TYPES_MAX = 4096,
 	LONG_SCAN_ROWS = 16 << 20,
 	/* A chunk is returned unfilled after so many row groups or bytes, so that a LIMIT ends the scan early. */
 	CHUNK_UNITS = 32,
@@ -40,37 +38,20 @@ static void fail(duckdb_v2_error_info_handle *error, int code, const char *messa
 	(void)duckdb_v2_error_info_set_text(*error, DUCK_V2_STR(message));
 }
 
-static void type_free(void *type)
-{
-	(void)duckdb_v2_logical_type_destroy(&(duckdb_v2_logical_type_handle){ type });
-}
-
-/* Parsing a type's name costs more than a small scan, so types are cached. */
 static bool add_column(duckdb_v2_table_function_bind_info_handle result,
                        duckdb_v2_factory_handle factory, const struct scan_column *c,
                        duckdb_v2_error_info_handle *error)
 {
-	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-	static struct map *types;
+	_cleanup_(duckdb_v2_logical_type_destroy) duckdb_v2_logical_type_handle type = NULL;
 	_cleanup_buf_ struct buf text = BUF_INIT(SEGMENT_PAGE_MAX);
 	for (size_t i = 0; i < c->dictionary.n; i++) {
 		(void)buf_adds(&text, i ? ", " : "ENUM(");
 		buf_add_quoted(&text, c->dictionary.v[i].p, '\'');
 	}
 	(void)buf_adds(&text, c->dictionary.n ? ")" : c->type_name);
-	pthread_mutex_lock(&lock);
-	if (!types || map_count(types) > TYPES_MAX) {
-		map_freep(&types);
-		types = map_new(type_free);
-	}
-	duckdb_v2_logical_type_handle type = map_get(types, text.p);
-	if (!type &&
-	    !duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR(text.p), &type, error))
-		map_put(types, text.p, type);
-	bool added = type && !duckdb_v2_table_function_bind_add_result_column(
-				     result, DUCK_V2_STR(c->name), type, error);
-	pthread_mutex_unlock(&lock);
-	return added;
+	return duck_type_named(factory, buf_cstr(&text), &type, error) &&
+	       !duckdb_v2_table_function_bind_add_result_column(result, DUCK_V2_STR(c->name), type,
+	                                                        error);
 }
 
 static void unbind(void *data)
