@@ -1,6 +1,7 @@
 #include "engine/executor/db/memory.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <sys/param.h>
 #include <sys/resource.h>
@@ -29,14 +30,24 @@ static void move_data_limit(int64_t unused)
 	(void)setrlimit(RLIMIT_DATA, &limit);
 }
 
+/* The file is read a hundred times a second, and opening it in the sandbox costs more than reading it. */
+static int memory_file = -1;
+
+static void open_memory_file(void)
+{
+	memory_file = open(DUCK_MEMORY_FILE, O_RDONLY | O_CLOEXEC);
+}
+
 /* Returns the resident memory without mapped files, such as DuckDB's code, or 0 if unknown. Also moves RLIMIT_DATA. */
 static int64_t resident_bytes(void)
 {
 	enum { RESIDENT = 1, OF_FILES = 2, DATA = 5 }; /* fields of proc_pid_statm(5) */
-	_cleanup_buf_ struct buf text = BUF_INIT(256);
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	char text[256];
 	int64_t pages[DATA + 1] = { 0 };
-	(void)fd_read_file(DUCK_MEMORY_FILE, &text, NULL);
-	struct str rest = buf_str(&text), field;
+	(void)pthread_once(&once, open_memory_file);
+	const ssize_t len = pread64(memory_file, text, sizeof(text), 0);
+	struct str rest = { text, (size_t)MAX(len, 0) }, field;
 	for (size_t i = 0; i < ARRAY_LEN(pages) && str_split(&rest, ' ', &field); i++)
 		(void)str_to_i64(field, &pages[i]);
 	const int64_t page = sysconf(_SC_PAGESIZE), resident = pages[RESIDENT] - pages[OF_FILES];
