@@ -50,6 +50,13 @@
   - patch
   - delete
 - apiGroups:
+  - apps
+  resources:
+  - controllerrevisions
+  - replicasets
+  verbs:
+  - list
+- apiGroups:
   - autoscaling
   resources:
   - horizontalpodautoscalers
