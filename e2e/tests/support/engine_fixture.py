@@ -50,7 +50,7 @@ def keeps_result_cache() -> bool:
     """Most tests and all benchmarks repeat a query to see how it runs, so only those that judge results as a user does keep the default."""
     keep = (r"clients/(?!test_(queries_page|cluster_page|streamed_results))", r"security/test_(cache_judge|policy_(judge|histories|caches|nests))",
             r"tables/test_(histories|schema_histories|snapshots|transactions)", r"lake/test_iceberg_histories", r"install/test_manual",
-            r"acceleration/test_result_cache", r"sql/test_variables")
+            r"acceleration/test_result_cache", r"sql/test_variables", r"ha/test_rolling_upgrade")
     return bool(re.search(f"tests/({'|'.join(keep)})", os.environ.get("PYTEST_CURRENT_TEST", "")))
 
 
