@@ -105,6 +105,19 @@ def test_rows_of_parameters_share_a_commit_and_stop_at_an_invalid_one(engine):
         assert query(link, "SELECT * FROM d.batch ORDER BY k") == rows + [(k, None) for k in range(2000, 2004)]
 
 
+@pytest.mark.parametrize("hinted", [False, True])
+def test_a_filter_ratio_does_not_hide_an_invalid_row_of_parameters(engine, hinted):
+    table, ratio = f"d.filtered{hinted:d}", "insert_max_filter_ratio = 0.5"
+    hint = f"/*+ SET_VAR({ratio}) */" if hinted else ""
+    with connect(engine) as link, link.cursor() as cursor:
+        cursor.execute(f"CREATE TABLE {table} (k TINYINT)")
+        if not hinted:
+            cursor.execute(f"SET {ratio}")
+        with pytest.raises(dbapi.Error, match="Row 2 failed"):
+            cursor.executemany(f"INSERT {hint} INTO {table} VALUES (?)", [(1,), (999,), (3,)])
+        assert query(link, f"SELECT k FROM {table}") == [(1,)]
+
+
 def test_types_without_an_exact_arrow_type(engine):
     most = f"cast('{2**127 - 1}' AS LARGEINT)"
     with connect(engine) as link, link.cursor() as cursor:

@@ -2,6 +2,8 @@
 #include "engine/parser/grammar/statement.h"
 #include "engine/parser/query/literal_rows.h"
 #include "engine/server/flight/flight_priv.h"
+#include "engine/sql/dispatch/hints.h"
+#include "engine/sql/query/insert_mode.h"
 #include "engine/sql/session/audit.h"
 
 /* A value takes at least two bytes, so a joined statement stays below QP_NODES_MAX. */
@@ -102,12 +104,19 @@ static int run_next(struct batch *b, struct str *rest)
 	return 0;
 }
 
+/* A filter ratio rejects an invalid row that is alone, but drops it from a joined statement. A hint may set that ratio. */
+static bool may_filter_rows(const struct flight_request *r, const struct wire_stmt *stmt)
+{
+	return sql_insert_filter_ratio(r->session->sql) > 0 ||
+	       sql_has_hints((struct str){ stmt->sql, stmt->sql_len });
+}
+
 int flight_run_batch(struct flight_request *r, const struct flight_prepared *p)
 {
 	struct str rest = buf_str(&p->bound), peeked = rest;
 	struct batch b = { .request = r, .comment = p->stmt->comment };
 	struct flight_field first;
-	if (flight_next_field(&peeked, &first) && peeked.len)
+	if (flight_next_field(&peeked, &first) && peeked.len && !may_filter_rows(r, p->stmt))
 		b.head = head_of(r, first.bytes);
 	int rc = 0;
 	while (rc == 0 && rest.len)

@@ -23,6 +23,13 @@ unsigned sql_strict_mode(struct sql_session *session)
 	return sql_session_bool(session, "enable_insert_strict") ? SQL_MODE_STRICT : 0;
 }
 
+double sql_insert_filter_ratio(struct sql_session *session)
+{
+	autofree char *text = session ? sql_session_text(session, "insert_max_filter_ratio") : NULL;
+	double ratio = 0;
+	return text && str_to_double(str_of(text), &ratio) == 0 ? ratio : 0;
+}
+
 /* function(argument) OVER () */
 static json_t *over_all(const char *function, json_t *argument)
 {
@@ -43,10 +50,8 @@ static json_t *over_all(const char *function, json_t *argument)
 void sql_cast_inserted(struct sql_session *session, struct plan_query *q,
                        struct plan_target *targets, size_t n, bool lenient)
 {
-	autofree char *text =
-		session && !lenient ? sql_session_text(session, "insert_max_filter_ratio") : NULL;
-	double ratio = 0;
-	bool filters = text && str_to_double(str_of(text), &ratio) == 0 && ratio > 0;
+	const double ratio = lenient ? 0 : sql_insert_filter_ratio(session);
+	const bool filters = ratio > 0;
 	for (size_t i = 0; i < n; i++)
 		targets[i].never_nulled = filters;
 	plan_cast_columns(q, targets, n, lenient || filters);
@@ -54,8 +59,8 @@ void sql_cast_inserted(struct sql_session *session, struct plan_query *q,
 	if (!filters || !json_is_object(fits))
 		return;
 	autofree char *why = xasprintf("Insert has filtered too many rows: more than "
-	                               "insert_max_filter_ratio, which is %s",
-	                               text);
+	                               "insert_max_filter_ratio, which is %g",
+	                               ratio);
 	/* Two windows: the planner takes a single one for that of AUTO_INCREMENT. */
 	json_t *bad = over_all("sum", ast_new_case(json_deep_copy(fits), ast_new_int(0),
 	                                           ast_new_int(MILLION))),

@@ -9,6 +9,8 @@
 bool sql_restores_dump(struct sql_session *session);
 /* SQL_MODE_STRICT, for the context of a statement that writes, unless enable_insert_strict is off. */
 unsigned sql_strict_mode(struct sql_session *session);
+/* Returns insert_max_filter_ratio, the share of invalid rows that a strict INSERT may filter out. */
+double sql_insert_filter_ratio(struct sql_session *session);
 /* plan_cast_columns(), which in strict mode filters out invalid rows up to insert_max_filter_ratio. */
 void sql_cast_inserted(struct sql_session *session, struct plan_query *q,
                        struct plan_target *targets, size_t n, bool lenient);
