@@ -40,7 +40,7 @@ static const char *after_value(const char *p, const char *end)
 
 static const char *after_blanks(const char *p, const char *end)
 {
-	while (p < end && (*p == ' ' || *p == '\n'))
+	while (p < end && (*p == ' ' || *p == '\n' || *p == '\r' || *p == '\t'))
 		p++;
 	return p < end ? p : NULL;
 }
@@ -55,6 +55,7 @@ static const char *after_row(const char *p, const char *end, size_t *tokens)
 		p = after_blanks(p + 1, end);
 		*tokens += p && *p == '-' ? strlen("(-1") : strlen("(1");
 		p = p ? after_value(p, end) : NULL;
+		p = p ? after_blanks(p, end) : NULL;
 		if (!p || p + 1 >= end)
 			return NULL;
 		if (*p != ',')

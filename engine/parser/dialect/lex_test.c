@@ -231,11 +231,12 @@ static char *outline(struct str sql, bool skips, size_t *ret_calls)
 
 static void skipping_rows_hides_no_name(void **state)
 {
-	static const char *const values[] = { "1",    "-2.50", "1e-7",   "1e",     "1e5x",
-		                              "NULL", "NULLS", "'a'",    "'a''b'", "'\\''",
-		                              "'),(", "';'",   "1 -- x", "--1",    "1/* ), */",
-		                              "t.c",  "1.",    "(1)",    "1);(2",  "",
-		                              "'\\",  "1||2",  "#\n1",   "N'x'" };
+	static const char *const values[] = { "1",       "-2.50", "1e-7",   "1e",     "1e5x",
+		                              "NULL",    "NULLS", "'a'",    "'a''b'", "'\\''",
+		                              "'),(",    "';'",   "1 -- x", "--1",    "1/* ), */",
+		                              "t.c",     "1.",    "(1)",    "1);(2",  "",
+		                              "'\\",     "1||2",  "#\n1",   "N'x'",   " NULL ",
+		                              "\t1\r\n", "1 x",   "'a' 'b'" };
 	size_t calls[2] = { 0 };
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(values) * ARRAY_LEN(values); i++) {

@@ -113,15 +113,17 @@ void wire_stmt_long_data(struct wire_stmt *s, size_t param, struct str data)
 static void put_quoted(struct buf *out, struct str s)
 {
 	(void)buf_addc(out, '\'');
+	size_t from = 0;
 	for (size_t i = 0; i < s.len; i++) {
-		char c = s.p[i];
-		if (c == '\'' || c == '\\')
-			(void)buf_addc(out, '\\');
-		if (c)
-			(void)buf_addc(out, c);
-		else
-			(void)buf_adds(out, "\\0");
+		const char c = s.p[i];
+		if (c && c != '\'' && c != '\\')
+			continue;
+		(void)buf_add(out, s.p + from, i - from);
+		(void)buf_addf(out, "\\%c", c ? c : '0');
+		from = i + 1;
 	}
+	if (from < s.len)
+		(void)buf_add(out, s.p + from, s.len - from);
 	(void)buf_addc(out, '\'');
 }
 
@@ -130,7 +132,7 @@ static void put_string(struct buf *out, struct str s)
 {
 	bool text = true;
 	for (size_t i = 0; text && i < s.len;) {
-		size_t n = wire_utf8_len((struct str){ s.p + i, s.len - i });
+		size_t n = s.p[i] & 0x80 ? wire_utf8_len((struct str){ s.p + i, s.len - i }) : 1;
 		text = n && s.p[i];
 		i += n;
 	}
