@@ -58,7 +58,8 @@ static bool is_secret_name(struct str name)
 	name = str_trim(name);
 	for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
 		size_t n = strlen(endings[i]);
-		if (name.len >= n && strncasecmp(name.p + name.len - n, endings[i], n) == 0)
+		if (name.len >= n && (name.p[name.len - 1] | ' ') == endings[i][n - 1] &&
+		    strncasecmp(name.p + name.len - n, endings[i], n) == 0)
 			return true;
 	}
 	return find_any(name, parts, ARRAY_LEN(parts)) < name.len;
@@ -416,10 +417,10 @@ static bool contains_any(const char *text, const char *const *words, size_t n)
 static bool may_have_secret(struct str sql, bool logged)
 {
 	static const char *const others[] = { "identified", "://", "header.", "crypt", "\\" };
-	char lower[4096];
-	if (!sql.len || sql.len >= sizeof(lower) || memchr(sql.p, 0, sql.len) ||
+	if (!sql.len || memchr(sql.p, 0, sql.len) ||
 	    memmem(sql.p, sql.len, S3_SEALED, strlen(S3_SEALED)))
 		return true;
+	autofree char *lower = xmalloc(sql.len + 1);
 	for (size_t i = 0; i < sql.len; i++)
 		lower[i] = (char)(sql.p[i] >= 'A' && sql.p[i] <= 'Z' ? sql.p[i] | ' ' : sql.p[i]);
 	lower[sql.len] = '\0';
@@ -427,6 +428,16 @@ static bool may_have_secret(struct str sql, bool logged)
 	       contains_any(lower, parts, ARRAY_LEN(parts)) ||
 	       contains_any(lower, others, ARRAY_LEN(others)) ||
 	       contains_any(lower, endings, ARRAY_LEN(endings));
+}
+
+/* The part of a long statement that decides its truncated output. The words that mark a secret precede it, or are in its token. */
+static struct str shown_part(struct str sql, const struct buf *out)
+{
+	enum { TOKEN_BYTES = 4096 };
+	const size_t room = out->max - out->len;
+	return sql.len > room && sql.len - room > TOKEN_BYTES
+	               ? (struct str){ sql.p, room + TOKEN_BYTES }
+	               : sql;
 }
 
 /* ciphers: NULL leaves the keys of encryption functions and unknown properties, which a view's definition needs. */
@@ -437,7 +448,7 @@ static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, st
 	struct scan s = { .previous.text = STR_LIT(""), .valid = valid };
 	size_t start = out->len;
 	struct properties p = { .rejected = !valid };
-	if ((valid || !ciphers) && !may_have_secret(sql, ciphers != NULL)) {
+	if ((valid || !ciphers) && !may_have_secret(shown_part(sql, out), ciphers != NULL)) {
 		add(out, sql);
 		return buf_str(out);
 	}

@@ -125,12 +125,34 @@ static void a_mention_is_no_credential(void **state)
 		sql_has_credential(STR_LIT("SELECT * FROM FILES('aws.s3.secret_key' = 'plum')")));
 }
 
+static void a_long_statement_is_masked_wherever_it_is_cut(void **state)
+{
+	enum { PADDING = 5000 };
+	static const char *const secrets[] = { "'aws.s3.secret_key' = 'plum'",
+		                               "IDENTIFIED BY 'plum'",
+		                               "'jdbc:mysql://ann:plum@host/d'" };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(secrets); i++) {
+		autofree char *sql =
+			xasprintf("SELECT %*d, %s, %*d", PADDING, 1, secrets[i], 2 * PADDING, 2);
+		_cleanup_buf_ struct buf whole = BUF_INIT(2 * strlen(sql));
+		assert_null(strstr(sql_redact(str_of(sql), &whole).p, "plum"));
+		for (size_t max = PADDING; max < PADDING + 2 * strlen(secrets[i]); max++) {
+			_cleanup_buf_ struct buf cut = BUF_INIT(max);
+			assert_true(str_eq(sql_redact(str_of(sql), &cut),
+			                   (struct str){ whole.p, max }));
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(secrets_are_masked),
 		                            cmocka_unit_test(embedded_cipher_keys_are_not_logged),
 		                            cmocka_unit_test(only_harmless_properties_are_logged),
 		                            cmocka_unit_test(other_text_is_unchanged),
+		                            cmocka_unit_test(
+						    a_long_statement_is_masked_wherever_it_is_cut),
 		                            cmocka_unit_test(a_mention_is_no_credential) };
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
