@@ -68,13 +68,21 @@ static bool is_number(struct qp_cell cell, struct number *ret)
 	return ret->digits && !(negative && ret->is_zero && !str_ends(s, "e0"));
 }
 
+/* Drivers append e0 to each float. Without it, a short number needs no strtod(), but the parser would drop the sign of a zero. */
+static bool read_double(struct str text, double *ret)
+{
+	const struct str plain = { text.p, text.len - (str_ends(text, "e0") ? strlen("e0") : 0) };
+	return (types_fit_double(plain, ret) == TYPES_EXACT && *ret != 0) ||
+	       types_fit_double(text, ret) == TYPES_EXACT;
+}
+
 /* Such a literal may be a DOUBLE, which identifies a decimal number of up to DBL_DIG digits. One that ends with e0 always is, and is
  * rounded as DuckDB's cast does it. */
 static enum types_fit scale_real(struct str text, int scale, __int128 *ret)
 {
 	static const double limit = 1e15;
 	double value = 0, factor = 1;
-	if (scale > DBL_DIG || types_fit_double(text, &value) != TYPES_EXACT)
+	if (scale > DBL_DIG || !read_double(text, &value))
 		return TYPES_INVALID;
 	for (int i = 0; i < scale; i++)
 		factor *= (double)RADIX;
@@ -107,7 +115,7 @@ static bool put_real(const struct sql_literal_target *t, struct qp_cell cell, st
 {
 	struct number n;
 	double value = 0;
-	if (!is_number(cell, &n) || types_fit_double(cell.text, &value) != TYPES_EXACT ||
+	if (!is_number(cell, &n) || !read_double(cell.text, &value) ||
 	    (!isnormal(value) && !n.is_zero))
 		return false;
 	if (t->column.type == XCHG_DOUBLE)
