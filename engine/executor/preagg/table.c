@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 
+#include "engine/executor/scan/function.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 
@@ -48,59 +49,80 @@ void preagg_output_null(struct preagg_output *o, size_t row)
 	segment_clear_bit(o->valid, row);
 }
 
-static void on_bind(duckdb_bind_info info)
+static struct preagg_table *table_named(duckdb_v2_function_bind_info_handle info)
 {
-	duckdb_value argument = duckdb_bind_get_parameter(info, 0);
-	char *token = duckdb_is_null_value(argument) ? NULL : duckdb_get_varchar(argument);
+	autofree char *token = scan_function_token(info);
 	pthread_mutex_lock(&registry.lock);
-	struct preagg_table *t = token && registry.tables ? map_get(registry.tables, token) : NULL;
+	struct preagg_table *t = registry.tables ? map_get(registry.tables, token) : NULL;
 	pthread_mutex_unlock(&registry.lock);
-	duckdb_free(token);
-	duckdb_destroy_value(&argument);
+	return t;
+}
+
+static void on_bind(duckdb_v2_function_bind_info_handle info,
+                    duckdb_v2_table_function_bind_info_handle result,
+                    duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
+{
+	struct preagg_table *t = table_named(info);
 	if (!t) {
-		duckdb_bind_set_error(info, "no such input");
+		scan_function_fail(error, -EIO, "no such input");
 		return;
 	}
 	for (size_t i = 0; i < t->columns.n; i++) {
 		autofree char *name = xasprintf("o%zu", i);
-		duckdb_logical_type type = duck_type_new(&t->columns.v[i]);
-		duckdb_bind_add_result_column(info, name, type);
-		duckdb_destroy_logical_type(&type);
+		_cleanup_buf_ struct buf type = BUF_INIT(DUCK_SQL_MAX);
+		(void)xchg_type_name(&t->columns.v[i], &type);
+		if (!scan_function_add_column(result, context, name, buf_cstr(&type), error))
+			return;
 	}
-	duckdb_bind_set_cardinality(info, t->rows, true);
-	duckdb_bind_set_bind_data(info, t, NULL);
+	(void)duckdb_v2_table_function_bind_set_cardinality(result, t->rows, true, NULL);
+	(void)duckdb_v2_function_bind_set_bind_data(info, &(duckdb_v2_opaque){ .ptr = t }, NULL);
 }
 
-static void on_start(duckdb_init_info info)
+static void on_start(duckdb_v2_table_function_init_global_info_handle info,
+                     duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
 {
-	const struct preagg_table *t = duckdb_init_get_bind_data(info);
-	duckdb_init_set_init_data(info, xcalloc(1, sizeof(atomic_size_t)), free);
-	duckdb_init_set_max_threads(info, 1 + t->rows / ((size_t)2 * SCAN_ROWS_PER_THREAD));
+	void *table = NULL;
+	(void)context;
+	if (duckdb_v2_table_function_init_global_get_bind_data(info, &table, error))
+		return;
+	const struct preagg_table *t = table;
+	(void)duckdb_v2_table_function_init_global_set_global_state(
+		info,
+		&(duckdb_v2_opaque){ .ptr = xcalloc(1, sizeof(atomic_size_t)), .destroy = free },
+		NULL);
+	(void)duckdb_v2_table_function_init_global_set_max_threads(
+		info, 1 + t->rows / ((size_t)2 * SCAN_ROWS_PER_THREAD), NULL);
 }
 
-static void on_chunk(duckdb_function_info info, duckdb_data_chunk chunk)
+static void on_chunk(duckdb_v2_table_function_exec_info_handle info,
+                     duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
 {
-	const struct preagg_table *t = duckdb_function_get_bind_data(info);
-	atomic_size_t *next = duckdb_function_get_init_data(info);
-	size_t first = atomic_fetch_add(next, XCHG_BLOCK_ROWS),
-	       left = first < t->rows ? t->rows - first : 0,
-	       n = left < XCHG_BLOCK_ROWS ? left : XCHG_BLOCK_ROWS;
+	void *table = NULL, *next = NULL;
+	duckdb_v2_data_chunk_handle chunk = NULL;
+	(void)context;
+	if (duckdb_v2_table_function_exec_get_bind_data(info, &table, error) ||
+	    duckdb_v2_table_function_exec_get_global_state(info, &next, error) ||
+	    duckdb_v2_table_function_exec_get_output_chunk(info, &chunk, error))
+		return;
+	const struct preagg_table *t = table;
+	const size_t first = atomic_fetch_add((atomic_size_t *)next, XCHG_BLOCK_ROWS),
+		     left = first < t->rows ? t->rows - first : 0,
+		     n = left < XCHG_BLOCK_ROWS ? left : XCHG_BLOCK_ROWS;
 	if (n)
-		t->fill(t->arg, first, n, chunk);
-	duckdb_data_chunk_set_size(chunk, n);
+		t->fill(t->arg, first, n, (duckdb_data_chunk)chunk);
+	duckdb_data_chunk_set_size((duckdb_data_chunk)chunk, n);
 }
 
-int preagg_register(duckdb_connection con, struct err *err)
+/* With the first C API, DuckDB would plan a prepared statement again for each run. */
+int preagg_register(duckdb_connection connection, struct err *err)
 {
-	duckdb_table_function f = duckdb_create_table_function();
-	duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR);
-	duckdb_table_function_set_name(f, PREAGG_FUNCTION);
-	duckdb_table_function_add_parameter(f, text);
-	duckdb_table_function_set_bind(f, on_bind);
-	duckdb_table_function_set_init(f, on_start);
-	duckdb_table_function_set_function(f, on_chunk);
-	duckdb_state state = duckdb_register_table_function(con, f);
-	duckdb_destroy_logical_type(&text);
-	duckdb_destroy_table_function(&f);
-	return state == DuckDBError ? err_set(err, -EIO, "cannot register " PREAGG_FUNCTION) : 0;
+	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)connection;
+	duckdb_v2_table_function_handle f = NULL;
+	const bool failed = !scan_function_create(con, PREAGG_FUNCTION, &f) ||
+	                    duckdb_v2_table_function_set_bind_callback(f, on_bind, NULL) ||
+	                    duckdb_v2_table_function_set_init_global_callback(f, on_start, NULL) ||
+	                    duckdb_v2_table_function_set_exec_callback(f, on_chunk, NULL) ||
+	                    duckdb_v2_connection_register_table_function(con, f, NULL);
+	(void)duckdb_v2_table_function_destroy(&f);
+	return failed ? err_set(err, -EIO, "cannot register " PREAGG_FUNCTION) : 0;
 }

@@ -30,7 +30,7 @@ struct local {
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
 };
 
-static void fail(duckdb_v2_error_info_handle *error, int code, const char *message)
+void scan_function_fail(duckdb_v2_error_info_handle *error, int code, const char *message)
 {
 	(void)duckdb_v2_error_info_set_code(*error, code == -ENOMEM
 	                                                    ? DUCKDB_V2_ERROR_RESOURCE_OUT_OF_MEMORY
@@ -38,20 +38,29 @@ static void fail(duckdb_v2_error_info_handle *error, int code, const char *messa
 	(void)duckdb_v2_error_info_set_text(*error, DUCK_V2_STR(message));
 }
 
-static bool add_column(duckdb_v2_table_function_bind_info_handle result,
-                       duckdb_v2_factory_handle factory, const struct scan_column *c,
-                       duckdb_v2_error_info_handle *error)
+bool scan_function_add_column(duckdb_v2_table_function_bind_info_handle result,
+                              duckdb_v2_context_handle context, const char *name,
+                              const char *type_name, duckdb_v2_error_info_handle *error)
 {
 	_cleanup_(duckdb_v2_logical_type_destroy) duckdb_v2_logical_type_handle type = NULL;
+	duckdb_v2_factory_handle factory = NULL;
+	return !duckdb_v2_context_get_factory(context, &factory, error) &&
+	       duck_type_named(factory, type_name, &type, error) &&
+	       !duckdb_v2_table_function_bind_add_result_column(result, DUCK_V2_STR(name), type,
+	                                                        error);
+}
+
+static bool add_column(duckdb_v2_table_function_bind_info_handle result,
+                       duckdb_v2_context_handle context, const struct scan_column *c,
+                       duckdb_v2_error_info_handle *error)
+{
 	_cleanup_buf_ struct buf text = BUF_INIT(SEGMENT_PAGE_MAX);
 	for (size_t i = 0; i < c->dictionary.n; i++) {
 		(void)buf_adds(&text, i ? ", " : "ENUM(");
 		buf_add_quoted(&text, c->dictionary.v[i].p, '\'');
 	}
 	(void)buf_adds(&text, c->dictionary.n ? ")" : c->type_name);
-	return duck_type_named(factory, buf_cstr(&text), &type, error) &&
-	       !duckdb_v2_table_function_bind_add_result_column(result, DUCK_V2_STR(c->name), type,
-	                                                        error);
+	return scan_function_add_column(result, context, c->name, buf_cstr(&text), error);
 }
 
 static void unbind(void *data)
@@ -61,28 +70,32 @@ static void unbind(void *data)
 	scan_source_release(s);
 }
 
+char *scan_function_token(duckdb_v2_function_bind_info_handle info)
+{
+	duckdb_v2_value_handle argument = NULL;
+	duckdb_v2_str text = { "", 0 };
+	(void)duckdb_v2_function_bind_get_arg_value(info, 0, &argument, NULL);
+	(void)duckdb_v2_value_get_varchar(argument, &text, NULL);
+	char *token = xstrndup(text.len ? text.ptr : "", text.len);
+	(void)duckdb_v2_value_destroy(&argument);
+	return token;
+}
+
 static void on_bind(duckdb_v2_function_bind_info_handle info,
                     duckdb_v2_table_function_bind_info_handle result,
                     duckdb_v2_context_handle context, duckdb_v2_error_info_handle *error)
 {
-	duckdb_v2_value_handle argument = NULL;
-	duckdb_v2_factory_handle factory = NULL;
-	duckdb_v2_str text = { "", 0 };
-	(void)duckdb_v2_function_bind_get_arg_value(info, 0, &argument, NULL);
-	(void)duckdb_v2_value_get_varchar(argument, &text, NULL);
-	autofree char *token = xstrndup(text.len ? text.ptr : "", text.len);
-	(void)duckdb_v2_value_destroy(&argument);
+	autofree char *token = scan_function_token(info);
 	struct scan_source *s = scan_source_find(token);
 	if (!s) {
-		fail(error, -EIO, "no such input");
+		scan_function_fail(error, -EIO, "no such input");
 		return;
 	}
 	s->readers++;
 	(void)duckdb_v2_function_bind_set_bind_data(
 		info, &(duckdb_v2_opaque){ .ptr = s, .destroy = unbind }, NULL);
-	(void)duckdb_v2_context_get_factory(context, &factory, NULL);
 	for (size_t i = 0; i < s->columns.n; i++)
-		if (!add_column(result, factory, &s->columns.v[i], error))
+		if (!add_column(result, context, &s->columns.v[i], error))
 			return;
 	uint64_t rows =
 		(s->estimate + 1) * (s->repeated && !s->residual ? DUCKDB_FILTER_FACTOR : 1);
@@ -264,26 +277,34 @@ static void on_chunk(duckdb_v2_table_function_exec_info_handle info,
 	if (!filled)
 		scan_reader_close(&c->reader);
 	if (c->reader.err.code)
-		fail(error, c->reader.err.code, c->reader.err.msg);
+		scan_function_fail(error, c->reader.err.code, c->reader.err.msg);
 	else
 		duckdb_data_chunk_set_size((duckdb_data_chunk)chunk, filled);
 }
 
-int scan_register(duckdb_v2_connection_handle con, struct err *err)
+bool scan_function_create(duckdb_v2_connection_handle con, const char *name,
+                          duckdb_v2_table_function_handle *f)
 {
 	duckdb_v2_factory_handle factory = NULL;
-	duckdb_v2_table_function_handle f = NULL;
 	duckdb_v2_function_signature_handle signature = NULL;
 	duckdb_v2_logical_type_handle text = NULL;
-	bool failed = duckdb_v2_connection_get_factory(con, &factory, NULL) ||
-	              duckdb_v2_table_function_create(factory, &f, NULL) ||
-	              duckdb_v2_table_function_set_name(f, DUCK_V2_STR(SCAN_FUNCTION), NULL) ||
-	              duckdb_v2_table_function_get_signature(f, &signature, NULL) ||
-	              duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR("VARCHAR"),
-	                                                      &text, NULL) ||
-	              duckdb_v2_function_signature_add_parameter(
-			      signature, DUCK_V2_STR("token"), text, NULL,
-			      DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY, NULL) ||
+	const bool failed = duckdb_v2_connection_get_factory(con, &factory, NULL) ||
+	                    duckdb_v2_table_function_create(factory, f, NULL) ||
+	                    duckdb_v2_table_function_set_name(*f, DUCK_V2_STR(name), NULL) ||
+	                    duckdb_v2_table_function_get_signature(*f, &signature, NULL) ||
+	                    duckdb_v2_factory_create_type_from_text(factory, DUCK_V2_STR("VARCHAR"),
+	                                                            &text, NULL) ||
+	                    duckdb_v2_function_signature_add_parameter(
+				    signature, DUCK_V2_STR("token"), text, NULL,
+				    DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY, NULL);
+	(void)duckdb_v2_logical_type_destroy(&text);
+	return !failed;
+}
+
+int scan_register(duckdb_v2_connection_handle con, struct err *err)
+{
+	duckdb_v2_table_function_handle f = NULL;
+	bool failed = !scan_function_create(con, SCAN_FUNCTION, &f) ||
 	              duckdb_v2_table_function_set_projection_pushdown(f, true, NULL) ||
 	              duckdb_v2_table_function_set_bind_callback(f, on_bind, NULL) ||
 	              duckdb_v2_table_function_set_filter_pushdown_callback(f, on_filters, NULL) ||
@@ -291,7 +312,6 @@ int scan_register(duckdb_v2_connection_handle con, struct err *err)
 	              duckdb_v2_table_function_set_init_local_callback(f, on_thread, NULL) ||
 	              duckdb_v2_table_function_set_exec_callback(f, on_chunk, NULL) ||
 	              duckdb_v2_connection_register_table_function(con, f, NULL);
-	(void)duckdb_v2_logical_type_destroy(&text);
 	(void)duckdb_v2_table_function_destroy(&f);
 	return failed ? err_set(err, -EIO, "cannot register " SCAN_FUNCTION) : 0;
 }
