@@ -19,8 +19,17 @@ void *xmalloc(size_t size)
 	return check(malloc(size ? size : 1));
 }
 
+/* jemalloc zeroes a large block by discarding its pages, which then fault again. That pays only for a huge one, which may stay sparse. */
 void *xcalloc(size_t n, size_t size)
 {
+	enum { LARGE_BYTES = 8 << 10, HUGE_BYTES = 2 << 20 };
+	size_t bytes = 0;
+	if (!__builtin_mul_overflow(n, size, &bytes) && bytes >= LARGE_BYTES &&
+	    bytes < HUGE_BYTES) {
+		void *p = xmalloc(bytes);
+		explicit_bzero(p, bytes); /* The compiler would turn memset() back into calloc(). */
+		return p;
+	}
 	return check(calloc(n ? n : 1, size ? size : 1));
 }
 
