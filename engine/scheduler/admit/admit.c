@@ -396,16 +396,21 @@ static int check_capacity(struct admit *a, const struct admit_ticket *t, int pla
 	return err_cause(err, RPC_CAUSE_UNAVAILABLE, SQL_ERR(1064));
 }
 
+/* No event marks the times from which a query may borrow a BE, so its own thread checks a few times. */
+static struct deadline next_loan(const struct admit_ticket *t, struct deadline by, int checks)
+{
+	return t->limits.borrow_ms && checks < ADMIT_MOVING_WAITS
+	               ? deadline_min(by, deadline_in(t->limits.borrow_ms + 1))
+	               : by;
+}
+
 /* With the lock; returns with the ticket admitted (0), or out of the queue. */
 static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct admit_request *rq,
                           struct err *err)
 {
 	struct admit_watch watch = { &a->lock, &t->granted, rq->cancelled, .arg = rq->arg };
-	/* No event marks the time from which it may borrow a BE. */
-	struct deadline loan = t->limits.borrow_ms
-	                               ? deadline_min(rq->by, deadline_in(t->limits.borrow_ms + 1))
-	                               : rq->by;
-	int rc = 0, place = a->pending.n;
+	struct deadline loan = next_loan(t, rq->by, 0);
+	int rc = 0, place = a->pending.n, checks = 0;
 	while (t->pending && rc == 0) {
 		if (watch.cancelled)
 			rc = err_set(err, SQL_ERR(1317), "Query execution was interrupted");
@@ -420,7 +425,7 @@ static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct 
 		                         ? loan
 		                         : deadline_min(loan, deadline_in(ADMIT_SETTLE_MS)));
 		if (loan.at_ms < rq->by.at_ms && deadline_passed(loan)) {
-			loan = rq->by;
+			loan = next_loan(t, rq->by, ++checks);
 			admit_dispatch(a);
 		}
 	}

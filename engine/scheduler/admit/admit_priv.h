@@ -12,6 +12,8 @@
 #include "lib/base/vec.h"
 
 enum { HISTORY = 256 };
+/* In a queue that moves, a query waits so many times its borrow_ms before it borrows a BE. */
+enum { ADMIT_MOVING_WAITS = 5 };
 enum kind { BE, CN, KINDS };
 enum way { BY_SLOT, BY_SHORT_SLOT, BESIDE }; /* how it was admitted; the last two hold no slot */
 
@@ -86,6 +88,7 @@ struct queue { /* of a group in a warehouse */
 	VEC(struct account *) users; /* who have a query */
 	int beside[BESIDE_CLASSES];  /* its pending queries */
 	int wanting_cns, borrowing;  /* of those */
+	int64_t cn_granted_us;       /* The time when one of its queries last got a slot on a CN. */
 	double typical_ms;           /* the geometric mean of the work of recent arrivals */
 	int sampled;
 	const struct slots *next_cn; /* while admit_fair_next() looks; NULL: none is free */

@@ -309,6 +309,8 @@ static void start(struct admit *a, struct admit_ticket *t)
 static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_test room)
 {
 	t->way = way;
+	if (way == BY_SLOT && t->want[CN])
+		t->queue->cn_granted_us = clock_mono_us();
 	hold_cns(a, t, room);
 	admit_locality_note(a, t);
 	hold_backends(a, t);
@@ -467,12 +469,21 @@ static struct slots *next_lender(const struct admit *a, const struct admit_ticke
 	return best;
 }
 
+/* A BE repeats the downloads, the decoding and the summaries of the CNs. A queue that moves often drains before that pays off. */
+static bool has_waited_enough(const struct admit_ticket *t)
+{
+	const int64_t now_us = clock_mono_us(), waited_ms = (now_us - t->since_us) / 1000,
+		      granted_us = t->queue->cn_granted_us;
+	const bool moves = granted_us && (now_us - granted_us) / 1000 < t->limits.borrow_ms;
+	return waited_ms / (moves ? ADMIT_MOVING_WAITS : 1) >= t->limits.borrow_ms;
+}
+
 /* The BEs with its dimensions scan too, so they must be idle as well. */
 static bool may_borrow(const struct admit *a, const struct admit_ticket *t)
 {
 	return t->want[CN] && t->limits.borrow_ms && !t->limits.unqueued && !t->limits.cores &&
-	       (clock_mono_us() - t->since_us) / 1000 >= t->limits.borrow_ms &&
-	       !admit_limit_reached(a, t) && bes_have(a, t, can_lend) && next_lender(a, t);
+	       has_waited_enough(t) && !admit_limit_reached(a, t) && bes_have(a, t, can_lend) &&
+	       next_lender(a, t);
 }
 
 static void lend(struct admit *a, struct admit_ticket *t)

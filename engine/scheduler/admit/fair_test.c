@@ -385,7 +385,9 @@ static void idle_backends_lend_half_of_their_slots(void **state)
 	huge.bytes = 51LL * MB;
 	limited.all_running = 1;
 	admit_set_nodes(a, nodes, ARRAY_LEN(nodes));
-	assert_false(admit_has_borrowed(asked(a, "g", "u", scan, 61)));
+	struct admit_ticket *running = asked(a, "g", "u", scan, 61);
+	assert_false(admit_has_borrowed(running));
+	running->queue->cn_granted_us -= 61 * 1000000LL;
 	assert_true(asked(a, "g", "u", scan, 1)->pending);
 	assert_true(asked(a, "g", "u", (struct admit_limits){ .work_ms = LARGE }, 61)->pending);
 	assert_true(asked(a, "g", "u", huge, 61)->pending);
@@ -400,6 +402,26 @@ static void idle_backends_lend_half_of_their_slots(void **state)
 	assert_int_equal(load.be.required_slots, 0);
 	admit_leave(first);
 	assert_false(third->pending);
+	end(a);
+}
+
+static void a_moving_queue_borrows_later(void **state)
+{
+	const struct admit_node nodes[] = {
+		{ .id = 1, .cn = true, .slots = 1, .memory = 100LL * MB },
+		{ .id = 2, .slots = 5, .memory = 100LL * MB }
+	};
+	const struct admit_limits scan = { .work_ms = LARGE, .borrow_ms = 10000 };
+	struct admit *a = make(1);
+	(void)state;
+	admit_set_nodes(a, nodes, ARRAY_LEN(nodes));
+	assert_false(asked(a, "g", "u", scan, 0)->pending);
+	struct admit_ticket *waiting = asked(a, "g", "u", scan, 11);
+	assert_true(waiting->pending);
+	assert_true(admit_has_borrowed(asked(a, "g", "u", scan, 51)));
+	waiting->queue->cn_granted_us -= 11 * 1000000LL;
+	admit_dispatch(a);
+	assert_true(admit_has_borrowed(waiting));
 	end(a);
 }
 
@@ -437,6 +459,7 @@ int main(void)
 		cmocka_unit_test(some_run_beside_the_slots),
 		cmocka_unit_test(background_queries_leave_half_to_others),
 		cmocka_unit_test(idle_backends_lend_half_of_their_slots),
+		cmocka_unit_test(a_moving_queue_borrows_later),
 		cmocka_unit_test(history_averages_work_and_keeps_memory),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
