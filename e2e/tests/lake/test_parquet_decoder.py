@@ -141,6 +141,11 @@ def test_a_few_rows_of_a_large_table_are_read_without_their_pages(lake, duck):
     read = drill(98)
     # The pages have 20 MB. With fewer bytes than a block for each of the 52 rows, they would have come from the block cache.
     assert [n for n in (drill(99) - read).values() if 52 * 4096 < n < 4 << 20]
+    ids = ", ".join(str(first + i) for first in range(7, 1_000_000, 9001) for i in range(3))
+    query = (f"SELECT /*+ SET_VAR(query_mem_limit = {200 << 20}) */ count(DISTINCT vendor), count(DISTINCT amount), count(DISTINCT code) "
+             f"FROM {{}} WHERE id IN ({ids})")
+    assert lake.sql(query.format(name)) == tuple(rows.query("r", query.format("r")).fetchall())
+    assert "SCAN_AGGREGATE" in lake.explain(f"ANALYZE {query.format(name)}")
 
 
 def test_a_cached_column_supplies_missing_statistics(lake, duck):

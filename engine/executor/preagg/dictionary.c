@@ -498,7 +498,8 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 uint32_t preagg_dictionary_rows(struct preagg_dictionary *d, struct scan_cursor *c, size_t column,
                                 const uint16_t *rows, size_t n, uint32_t *codes)
 {
-	const struct segment_page *p = scan_cursor_page(c, column);
+	autofree struct segment_page *few = n ? scan_cursor_rows(c, column, rows, n) : NULL;
+	const struct segment_page *p = few ? few : scan_cursor_page(c, column);
 	if (!p)
 		return 0;
 	autofree struct encoding *e = encoding_new(p, &c->source->columns.v[column]);
@@ -506,17 +507,19 @@ uint32_t preagg_dictionary_rows(struct preagg_dictionary *d, struct scan_cursor 
 	uint32_t max = 0;
 	e->n = 0;
 	for (size_t i = 0; i < n; i++) {
-		e->items[e->n] =
-			coded ? (uint32_t)segment_load(p->codes, p->width, rows[i]) : rows[i];
-		e->n += !segment_is_null(p, rows[i]);
+		const uint32_t row = few ? (uint32_t)i : rows[i];
+		e->items[e->n] = coded ? (uint32_t)segment_load(p->codes, p->width, row) : row;
+		e->n += !segment_is_null(p, row);
 	}
+	for (size_t i = 0; p->offsets && i < e->n; i++) /* Scattered values miss the caches. */
+		__builtin_prefetch(p->bytes + p->offsets[e->items[i]]);
 	if (!encode_items(d, e)) {
 		(void)too_large(c, column);
 		return 0;
 	}
 	for (size_t i = 0, item = 0; i < n; i++) {
 		const uint32_t code = codes[rows[i]] =
-			segment_is_null(p, rows[i]) ? 0 : e->codes[item++];
+			segment_is_null(p, few ? i : rows[i]) ? 0 : e->codes[item++];
 		max = code > max ? code : max;
 	}
 	return max;

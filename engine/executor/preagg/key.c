@@ -5,6 +5,7 @@
 
 #include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr.h"
+#include "engine/executor/preagg/selected.h"
 #include "engine/executor/scan/elements.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
@@ -16,6 +17,8 @@ enum {
 	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
 	SAMPLED_GROUPS = 3,
+	SELECTED_SHARE =
+		512, /* The codes of a key's selected rows get this fraction of the memory. */
 	ZONE_CODES_MAX = 128, /* are compared, to spare a page */
 };
 
@@ -159,6 +162,7 @@ void preagg_key_close(struct preagg_key *k)
 {
 	preagg_dictionary_close(k->dictionary);
 	scan_cache_release(k->block);
+	preagg_selected_free(k->selected);
 	free((void *)k->used);
 	for (size_t i = 0; i < k->links.n; i++)
 		free(k->links.v[i].offsets);
@@ -305,6 +309,8 @@ void preagg_key_by_row(struct preagg_key *k, const struct preagg_job *job)
 	k->dictionary =
 		preagg_dictionary_private((size_t)job->memory_limit / PREAGG_DICTIONARY_SHARE);
 	k->by_row = true;
+	preagg_selected_free(k->selected);
+	k->selected = preagg_selected_new(job->source, (size_t)job->memory_limit / SELECTED_SHARE);
 }
 
 void preagg_key_cover(struct preagg_key *k, struct scan_source *s)
@@ -322,6 +328,8 @@ static void encode_selected(struct preagg_key *k, struct scan_cursor *c)
 	autofree uint16_t *rows = xmalloc((SEGMENT_GROUP_ROWS + 8) * sizeof(*rows));
 	const size_t n = scan_kernels()->select(c->mask, segment_words(c->rows), rows);
 	raise_max_code(k, preagg_dictionary_rows(k->dictionary, c, k->column, rows, n, codes));
+	if (!c->reader.err.code)
+		preagg_selected_add(k->selected, c, rows, n, codes);
 }
 
 void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c)
@@ -343,6 +351,8 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t
 {
 	if (k->by_row && rows) {
 		*ret = (struct preagg_view){ scratch, sizeof(*scratch), 0, NULL };
+		if (preagg_selected_get(k->selected, c, scratch))
+			return true;
 		const uint32_t max =
 			preagg_dictionary_rows(k->dictionary, c, k->column, rows, n, scratch);
 		if (!INVARIANT_HOLDS(max <= k->max_code))

@@ -58,6 +58,8 @@ struct preagg_key {
 	size_t most_repeats; /* rows of its lookup beyond one for each code; 0: any number */
 	atomic_uchar *used;  /* by code, whether a row has it; NULL: not known */
 
+	struct preagg_selected *selected; /* With by_row, the codes of the selected rows. */
+
 	/* True for a compound key (compound.h). `min` is then the least value of its period. */
 	bool is_compound;
 	bool by_cuts; /* True if a timestamp's code is its class in a period. */
