@@ -66,3 +66,14 @@ def test_repeated_lookups_skip_the_pages_without_their_key(both, column):
     for where in [*(f"= {key}" for key in keys), f"IN ({keys[0]}, {keys[1]})", f"<> {keys[0]} AND k % 500 = 1", "IS NULL"]:
         assert not both.difference(f"SELECT k, amount FROM facts WHERE {column} {where}")
     assert skipped(both, f"SELECT k FROM facts WHERE {column} = {keys[0]}", "indexes") > ROWS / 2
+
+
+@pytest.mark.parametrize("where", ["k >= 0", "entity IN ('e1', 'e50', 'e199', 'e7')"])
+@pytest.mark.parametrize(("keys", "order"), [("center", "sum(amount) DESC"), ("center", "count(*)"), ("source, center", "max(amount) DESC"),
+                                             ("amount", "min(k)"), ("center", "count(DISTINCT document) DESC")])
+def test_only_the_first_groups_count_distinct_values(both, keys, order, where):
+    ties = ", ".join(f"{key} NULLS FIRST" for key in keys.split(", "))
+    sql = (f"SELECT {keys}, count(DISTINCT document), sum(amount), count(DISTINCT CASE WHEN amount > 500 THEN reference END) "
+           f"FROM facts WHERE {where} GROUP BY {keys} ORDER BY {order}, {ties} LIMIT 3")
+    assert both.check(sql) == USED
+    assert bool(skipped(both, sql, "top-N")) == ("DISTINCT" not in order)

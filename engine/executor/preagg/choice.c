@@ -1,7 +1,7 @@
 /* Whether the scan aggregates the rows that pass, or leaves them to DuckDB. */
 #include <errno.h>
 
-#include "engine/executor/preagg/preagg_priv.h"
+#include "engine/executor/preagg/leaders.h"
 #include "lib/data/json.h"
 
 enum {
@@ -11,6 +11,7 @@ enum {
 	ROWS_PER_ENTRY = 16, /* with fewer, a page's own dictionary saves little hashing */
 	FEW_ROWS = 1 << 13,  /* are hashed in less time than DuckDB needs to plan them */
 	GROUPS_PER_MATCH = 2,
+	VALUES_PER_LEADER = 128, /* With fewer, the leading groups may have many of the rows. */
 };
 
 /* An estimate from one row group. UINT64_MAX: encoding would hash the value of most rows. */
@@ -29,17 +30,50 @@ static uint64_t values_of(const struct preagg_key *k, struct scan_cursor *c)
 	               : UINT64_MAX;
 }
 
+/* The source must have a row group. */
+static struct scan_cursor *cursor_at_largest(struct scan_source *s)
+{
+	const struct scan_unit *largest = s->units.v;
+	for (size_t i = 1; i < s->units.n; i++)
+		largest = s->units.v[i].size > largest->size ? &s->units.v[i] : largest;
+	struct scan_cursor *c = scan_cursor_new(s);
+	scan_cursor_move(c, largest);
+	return c;
+}
+
+/* The codes of one row group may be the first few of a large dictionary. */
+static bool has_more_values(const struct preagg_key *k, struct scan_cursor *c, uint64_t than)
+{
+	return (k->dictionary && preagg_dictionary_size(k->dictionary) > than) ||
+	       values_of(k, c) > than;
+}
+
+size_t preagg_choose_leading_key(struct preagg *p, size_t leaders)
+{
+	/* Both aggregations would run a lookup, and its inputs can be read only once. */
+	for (size_t i = 0; i < p->n_keys; i++)
+		if (preagg_key_has_lookup(&p->keys[i]) || p->keys[i].is_compound)
+			return SIZE_MAX;
+	if (!p->job.source->units.n || p->job.source->estimate <= leaders * VALUES_PER_LEADER)
+		return SIZE_MAX;
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = cursor_at_largest(p->job.source);
+	bool is_costly = false;
+	for (size_t i = p->n_groups; i < p->n_keys; i++)
+		is_costly |= p->keys[i].dictionary && has_more_values(&p->keys[i], c, FEW_VALUES);
+	for (size_t i = 0; is_costly && i < p->n_groups; i++)
+		if (!preagg_key_is_computed(&p->keys[i]) &&
+		    has_more_values(&p->keys[i], c, leaders * VALUES_PER_LEADER))
+			return i;
+	return SIZE_MAX;
+}
+
 /* Makes the keys with many values encode only the rows that pass. False: one cannot. */
 static bool encode_sparingly(struct preagg *p, bool by_row)
 {
 	struct scan_source *s = p->job.source;
-	const struct scan_unit *largest = s->units.v;
 	if (!s->units.n)
 		return false;
-	for (size_t i = 1; i < s->units.n; i++)
-		largest = s->units.v[i].size > largest->size ? &s->units.v[i] : largest;
-	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
-	scan_cursor_move(c, largest);
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = cursor_at_largest(s);
 	for (struct preagg_key *k = p->keys; k < p->keys + p->n_keys; k++) {
 		if (values_of(k, c) <= FEW_VALUES + s->estimate / ROWS_PER_VALUE)
 			continue;

@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "engine/executor/preagg/compound.h"
-#include "engine/executor/preagg/preagg_priv.h"
+#include "engine/executor/preagg/leaders.h"
 #include "engine/executor/scan/transfer.h"
 #include "lib/data/json.h"
 
@@ -553,6 +553,16 @@ static int aggregate(struct preagg *p, struct err *err)
 	return rc == 0 && p->first.rows ? preagg_narrow(p, err) : rc;
 }
 
+static int choose_rows(struct preagg *p, struct err *err)
+{
+	const int rc = preagg_keep_leaders(p, err);
+	if (rc <= 0)
+		return rc < 0 ? rc : preagg_check_rows(p, err);
+	/* However few rows are left, DuckDB would have to read all of them again. */
+	(void)preagg_check_rows(p, &(struct err)ERR_INIT);
+	return 0;
+}
+
 int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *err)
 {
 	_cleanup_(preagg_freep) struct preagg *p = xcalloc(1, sizeof(*p));
@@ -567,7 +577,7 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 	if (rc == 0 && has_all_rows)
 		preagg_summaries_open(p);
 	if (rc == 0 && !preagg_summaries_expected(p))
-		rc = preagg_check_rows(p, err);
+		rc = choose_rows(p, err);
 	if (rc == 0)
 		rc = classify_all(p, err);
 	if (rc == 0)
