@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "engine/executor/scan/condition.h"
+#include "engine/executor/scan/file_zones.h"
 #include "lib/data/json.h"
 
 /* clang-format off */
@@ -18,15 +19,35 @@ static const struct { const char *name; size_t n_args; } ops[] = {
 
 enum { DIGITS_MAX = 18 }; /* The greatest exponent of a step's power of ten. */
 
+static void add_zone(struct preagg_zone *all, struct segment_page_info z, uint32_t rows)
+{
+	all->nulls |= z.nulls > 0 || z.unknown;
+	all->min = z.nulls < rows && z.min < all->min ? z.min : all->min;
+	all->max = z.nulls < rows && z.max > all->max ? z.max : all->max;
+}
+
+/* Returns true if the units from this one on are all row groups of its file. The units of a file are adjacent. */
+static bool starts_whole_file(const struct scan_source *s, size_t unit)
+{
+	const struct scan_unit *u = &s->units.v[unit];
+	const size_t groups = s->parts.v[u->part].n_groups;
+	return !u->group && unit + groups <= s->units.n && u[groups - 1].part == u->part;
+}
+
 struct preagg_zone preagg_zone_of(struct scan_source *s, size_t column)
 {
 	struct preagg_zone all = { INT64_MAX, INT64_MIN, false };
-	for (size_t i = 0; i < s->units.n; i++) {
+	for (size_t i = 0; i < s->units.n;) {
 		const struct scan_unit *u = &s->units.v[i];
-		const struct segment_page_info zone = scan_unit_zone(s, u, column), *z = &zone;
-		all.nulls |= z->nulls > 0 || z->unknown;
-		all.min = z->nulls < u->size && z->min < all.min ? z->min : all.min;
-		all.max = z->nulls < u->size && z->max > all.max ? z->max : all.max;
+		const struct scan_part *part = &s->parts.v[u->part];
+		struct scan_file_zones zones;
+		if (starts_whole_file(s, i) && scan_file_zones_of(part, column, &zones)) {
+			add_zone(&all, zones.all, SCAN_FILE_ZONE_ROWS);
+			i += part->n_groups;
+		} else {
+			add_zone(&all, scan_unit_zone(s, u, column), u->size);
+			i++;
+		}
 	}
 	return all;
 }

@@ -3,6 +3,7 @@
 
 #include "engine/executor/preagg/summary_priv.h"
 #include "engine/executor/scan/deletes.h"
+#include "engine/executor/scan/file_zones.h"
 #include "engine/executor/scan/value.h"
 #include "lib/data/json.h"
 
@@ -154,6 +155,8 @@ static bool passes_whole(const struct scan_predicate *filter, struct scan_cursor
 	const struct segment *segment = c->source->parts.v[part].file->segment;
 	struct scan_unit unit = { .part = part };
 	bool all = true;
+	if (scan_file_passes(&c->source->parts.v[part], filter))
+		return true;
 	for (; all && unit.group < segment->n_groups; unit.group++) {
 		unit.first += unit.size;
 		unit.rows = unit.size = segment->group_rows[unit.group];

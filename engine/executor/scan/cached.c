@@ -75,6 +75,7 @@ static const struct scan_footer *read_footer(struct scan_address a, int fd,
 	f->segment = TAKE_PTR(s);
 	while (!atomic_compare_exchange_weak(&chunk->footer, &f->older, f))
 		continue;
+	a.file->parquet->improvements++;
 	return TAKE_PTR(f);
 }
 
@@ -125,6 +126,21 @@ struct scan_fill *scan_fill_join(struct scan_address a)
 	return f;
 }
 
+bool scan_fill_has_begun(struct scan_address a)
+{
+	struct scan_chunk *chunk = scan_chunk_of(scan_extent_start(a));
+	pthread_mutex_lock(&chunk->lock);
+	const bool has_begun = chunk->fill != NULL;
+	pthread_mutex_unlock(&chunk->lock);
+	return has_begun;
+}
+
+bool scan_fill_is_due(struct scan_address a, uint64_t decoded)
+{
+	return scan_chunk_of(scan_extent_start(a))->spent >
+	       scan_extent_of(a)->n - (unsigned)__builtin_popcountll(decoded);
+}
+
 void scan_fill_add(struct scan_fill *f, uint32_t group, const struct segment_page *page)
 {
 	const uint32_t at = group - scan_extent_of(f->address)->first;
@@ -156,14 +172,14 @@ static void fill_end(struct scan_fill *f)
 	free(f);
 }
 
-void scan_fill_leave(struct scan_fill *f, void (*complete)(void *arg, uint64_t missing), void *arg)
+void scan_fill_leave(struct scan_fill *f, uint64_t decoded,
+                     void (*complete)(void *arg, uint64_t missing), void *arg)
 {
 	const struct scan_extent *extent = scan_extent_of(f->address);
 	struct scan_chunk *chunk = scan_chunk_of(f->address);
 	pthread_mutex_lock(&chunk->lock);
 	const uint64_t missing = ~f->added & UINT64_MAX >> (64 - extent->n);
-	/* The rest is decoded once that costs less than queries have spent on the extent. */
-	if (f->users == 1 && !f->failed && chunk->spent > (unsigned)__builtin_popcountll(missing)) {
+	if (f->users == 1 && !f->failed && scan_fill_is_due(f->address, f->added | decoded)) {
 		pthread_mutex_unlock(&chunk->lock);
 		complete(arg, missing);
 		pthread_mutex_lock(&chunk->lock);

@@ -115,14 +115,16 @@ int scan_parquet_open(const char *path, int fd, struct scan_parquet **ret,
 	struct scan_parquet *p = xmalloc(sizeof(*p));
 	*p = (struct scan_parquet){ .file = f,
 		                    .blooms = xcalloc(chunks + 1, sizeof(void *)),
-		                    .chunks = xcalloc(2 * n, sizeof(void *)) };
+		                    .chunks = xcalloc(2 * n, sizeof(void *)),
+		                    .zones_lock = PTHREAD_MUTEX_INITIALIZER,
+		                    .zones = xcalloc(n, sizeof(void *)) };
 	_cleanup_(segment_freep) struct segment *s = xmalloc(sizeof(*s));
 	*s = (struct segment){ .n_columns = (uint32_t)n,
 		               .bytes = (uint64_t)f->bytes,
 		               .columns = xcalloc(n, sizeof(*s->columns)),
 		               .memory = sizeof(*s) + sizeof(*p) + f->memory +
 		                         n * sizeof(*s->columns) +
-		                         (chunks + 2 * n) * sizeof(void *) };
+		                         (chunks + 3 * n) * sizeof(void *) };
 	for (size_t i = 0; i < n; i++) {
 		const struct parquet_column *c = &f->columns.v[i];
 		s->columns[i] = (struct segment_column){ .name = c->name,
@@ -169,6 +171,9 @@ void scan_parquet_free(struct scan_parquet *p)
 		}
 		free(chunks);
 	}
+	for (size_t i = 0; i < p->file->columns.n; i++)
+		free(p->zones[i]);
+	free((void *)p->zones);
 	parquet_file_free(p->file);
 	vec_free(&p->spans);
 	vec_free(&p->extents);
@@ -280,6 +285,7 @@ int scan_parquet_refine(struct scan_address a, struct err *err)
 		scan_cache_grow(&a.file->block, span->n * sizeof(*bounds));
 	else
 		free(bounds);
+	a.file->parquet->improvements++;
 	chunk->refined = rc == 0;
 	return rc;
 }

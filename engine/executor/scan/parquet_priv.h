@@ -51,7 +51,10 @@ struct scan_parquet {
 	bool long_values;
 	struct scan_block **blooms; /* slots, by row group and then column */
 	struct scan_chunk *_Atomic
-		*chunks; /* by scan_form_of() and then span; NULL until it is read */
+		*chunks;          /* by scan_form_of() and then span; NULL until it is read */
+	atomic_uint improvements; /* This counts the changes of the row groups' zone maps. */
+	pthread_mutex_t zones_lock;
+	struct scan_known_zones **zones; /* Those of file_zones.c, by column, or NULL. */
 };
 
 /* A column is cached apart for its paths, with fields, which cost much to write and to join again. */
@@ -91,9 +94,13 @@ int scan_cached_open(struct scan_address a, const struct scan_footer **ret);
 void scan_cached_discard(struct scan_address a);
 /* All threads that decode an extent at the same time write one cached column. NULL: none is to be written. */
 struct scan_fill *scan_fill_join(struct scan_address a);
+bool scan_fill_has_begun(struct scan_address a);
+/* Returns true if decoding the extent's other groups costs less than queries have spent on it. `decoded` has a bit for each group. */
+bool scan_fill_is_due(struct scan_address a, uint64_t decoded);
 /* A failure to write only loses the cached column. */
 void scan_fill_add(struct scan_fill *f, uint32_t group, const struct segment_page *page);
 /* The last to leave may call `complete`, with a bit for each group of the extent that is to be added. */
-void scan_fill_leave(struct scan_fill *f, void (*complete)(void *arg, uint64_t missing), void *arg);
+void scan_fill_leave(struct scan_fill *f, uint64_t decoded,
+                     void (*complete)(void *arg, uint64_t missing), void *arg);
 
 #endif

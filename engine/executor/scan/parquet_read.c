@@ -19,6 +19,8 @@ struct stream { /* the reader's position in one column */
 	int fd;                           /* of the cached column */
 	struct parquet_reader *decoder;
 	struct scan_fill *fill;
+	bool may_fill;    /* True if the stream has yet to try joining the extent's fill. */
+	uint64_t decoded; /* A bit for each group of the extent that the stream has decoded. */
 	struct segment_page *values; /* of address.group, for further paths in it */
 };
 
@@ -71,6 +73,25 @@ static unsigned move_decoder(struct stream *s, uint32_t group)
 	                                                       : span->n / ENTRY_SHARE);
 }
 
+static void join_fill(struct stream *s)
+{
+	if (s->may_fill)
+		s->fill = scan_fill_join(s->address);
+	s->may_fill = false;
+}
+
+/* An incomplete cached column is discarded. So scattered pages, such as those of a sample or a drill-through, are not written until
+ * the extent is due. */
+static void add_to_fill(struct stream *s, uint32_t group, const struct segment_page *page)
+{
+	const uint64_t bit = 1ULL << (group - s->extent->first);
+	if (s->may_fill && (bit == 1 || s->decoded == bit >> 1 || scan_fill_has_begun(s->address)))
+		join_fill(s);
+	s->decoded |= bit;
+	if (s->fill)
+		scan_fill_add(s->fill, group, page);
+}
+
 static int decode(struct stream *s, uint32_t group, struct segment_page **ret, struct err *err)
 {
 	struct scan_parquet_reader *r = s->reader;
@@ -95,8 +116,7 @@ static int decode(struct stream *s, uint32_t group, struct segment_page **ret, s
 			r->file->segment->columns[s->address.column].name);
 	}
 	scan_chunk_of(scan_extent_start(s->address))->spent += cost;
-	if (s->fill)
-		scan_fill_add(s->fill, group, page);
+	add_to_fill(s, group, page);
 	*ret = TAKE_PTR(page);
 	return 0;
 }
@@ -134,14 +154,17 @@ static void complete(void *arg, uint64_t missing)
 
 static void leave_extent(struct stream *s)
 {
+	if (s->decoded && scan_fill_is_due(s->address, s->decoded))
+		join_fill(s);
 	if (s->fill)
-		scan_fill_leave(s->fill, complete, s);
+		scan_fill_leave(s->fill, s->decoded, complete, s);
 	if (TAKE_PTR(s->cached)) {
 		fd_closep(&s->fd);
 		s->reader->open_files--;
 	}
 	segment_page_free(TAKE_PTR(s->values));
 	s->fill = NULL;
+	s->decoded = 0;
 	s->extent = NULL;
 }
 
@@ -166,8 +189,7 @@ static void enter_extent(struct stream *s, struct scan_address a, bool tries_cac
 	s->extent = scan_extent_of(a);
 	s->fd = tries_cache ? scan_cached_open(a, &s->cached) : -1;
 	s->reader->open_files += s->fd >= 0;
-	if (s->fd < 0 && s->reader->fills)
-		s->fill = scan_fill_join(a);
+	s->may_fill = s->fd < 0 && s->reader->fills;
 }
 
 bool scan_parquet_seek(struct scan_parquet_reader *r, struct scan_address a)

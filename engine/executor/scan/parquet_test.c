@@ -11,6 +11,7 @@
 
 #include "engine/common/formats/field_member.h"
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/file_zones.h"
 #include "engine/executor/scan/nested.h"
 #include "lib/base/fd.h"
 
@@ -235,6 +236,59 @@ static void a_row_group_has_several_spans(void **state)
 	assert_int_equal(o.equal, 1);
 }
 
+struct shortcuts {
+	unsigned passes, keeps;
+};
+
+static void compare_verdicts(const struct scan_part *part, const struct scan_predicate *p,
+                             struct shortcuts *taken)
+{
+	const bool passes = scan_file_passes(part, p), may_prune = scan_file_may_prune(part, p);
+	struct scan_address a = { part->file, (uint32_t)part->map->column, 0, NULL };
+	for (; a.group < part->n_groups; a.group++) {
+		const struct segment_page_info z = scan_parquet_zone(a);
+		const enum scan_verdict v =
+			scan_predicate_judge(p, &z, part->file->segment->group_rows[a.group]);
+		assert_true(!passes || v == SCAN_ALL_ROWS);
+		assert_true(may_prune || v != SCAN_NO_ROW);
+	}
+	taken->passes += passes;
+	taken->keeps += !passes && !may_prune;
+}
+
+static void zones_of_a_file_agree_with_those_of_its_row_groups(void **state)
+{
+	static const int64_t bounds[] = { -1, 0, 1, 50, 99, 100, 2047, 2048, 9000, 10239, 10240 };
+	autofree char *path =
+		write_file("SELECT i, i % 100, if(i = 5000, NULL, i % 100), if(i < 2048, NULL, i % "
+	                   "100), NULL::BIGINT, "
+	                   "if(i = 9000, 1e30, i % 100)::DECIMAL(38, 0) FROM range(10240) r(i)",
+	                   "ROW_GROUP_SIZE 2048");
+	struct scan_file *file = NULL;
+	struct shortcuts taken = { 0 };
+	(void)state;
+	assert_int_equal(scan_cache_open(path, &file, &(struct err)ERR_INIT), 0);
+	struct scan_origin origin = { .kind = SCAN_STORED };
+	const struct scan_part part = { .file = file,
+		                        .map = &origin,
+		                        .n_groups = file->segment->n_groups,
+		                        .is_parquet = true };
+	const size_t n = ARRAY_LEN(bounds);
+	for (; origin.column < (int)file->segment->n_columns; origin.column++) {
+		for (size_t i = 0; i < 2 * n * n; i++) {
+			struct scan_predicate p = { .op = SCAN_RANGE,
+				                    .negate = i % 2,
+				                    .low = bounds[i / 2 % n],
+				                    .high = bounds[i / 2 / n] };
+			compare_verdicts(&part, &p, &taken);
+			p.op = SCAN_IS_NULL;
+			compare_verdicts(&part, &p, &taken);
+		}
+	}
+	assert_true(taken.passes && taken.keeps);
+	scan_cache_release(&file->block);
+}
+
 static void other_types_are_declined(void **state)
 {
 	autofree char *types = write_file(
@@ -268,6 +322,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_type_matches),
 		cmocka_unit_test(a_row_group_has_several_spans),
+		cmocka_unit_test(zones_of_a_file_agree_with_those_of_its_row_groups),
 		cmocka_unit_test(other_types_are_declined),
 		cmocka_unit_test(files_of_other_writers_match),
 	};

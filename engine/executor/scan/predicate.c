@@ -1,5 +1,6 @@
 /* Builds predicates, and judges row groups by their zone maps and indexes. */
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/file_zones.h"
 #include "engine/executor/scan/matches.h"
 
 #define WIDE_MAX ((__int128)(~(unsigned __int128)0 >> 1))
@@ -194,6 +195,24 @@ static enum scan_verdict judge_values(const struct scan_predicate *p,
 	}
 }
 
+enum scan_verdict scan_predicate_judge(const struct scan_predicate *p,
+                                       const struct segment_page_info *z, uint32_t rows)
+{
+	if (z->unknown)
+		return SCAN_SOME_ROWS;
+	if (p->op == SCAN_IS_NULL) {
+		const enum scan_verdict v = !z->nulls          ? SCAN_NO_ROW
+		                            : z->nulls == rows ? SCAN_ALL_ROWS
+		                                               : SCAN_SOME_ROWS;
+		return p->negate ? SCAN_ALL_ROWS - v : v;
+	}
+	if (z->nulls == rows)
+		return SCAN_NO_ROW;
+	const enum scan_verdict v =
+		p->negate ? SCAN_ALL_ROWS - judge_values(p, z) : judge_values(p, z);
+	return v == SCAN_ALL_ROWS && z->nulls ? SCAN_SOME_ROWS : v;
+}
+
 enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
                                           const struct scan_cursor *c)
 {
@@ -205,16 +224,7 @@ enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
 	if (p->op == SCAN_AND || p->op == SCAN_OR)
 		return v;
 	const struct segment_page_info z = scan_cursor_zone(c, p->column);
-	if (z.unknown)
-		return SCAN_SOME_ROWS;
-	if (p->op == SCAN_IS_NULL) {
-		v = !z.nulls ? SCAN_NO_ROW : z.nulls == c->rows ? SCAN_ALL_ROWS : SCAN_SOME_ROWS;
-		return p->negate ? SCAN_ALL_ROWS - v : v;
-	}
-	if (z.nulls == c->rows)
-		return SCAN_NO_ROW;
-	v = p->negate ? SCAN_ALL_ROWS - judge_values(p, &z) : judge_values(p, &z);
-	return v == SCAN_ALL_ROWS && z.nulls ? SCAN_SOME_ROWS : v;
+	return scan_predicate_judge(p, &z, c->rows);
 }
 
 size_t scan_predicate_probes(const struct scan_predicate *p)

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/file_zones.h"
 #include "lib/base/thread.h"
 
 enum {
@@ -32,10 +33,23 @@ static void drop_empty_units(struct scan_source *s)
 	s->judged = s->filters.n;
 }
 
+static bool may_prune(const struct scan_source *s, uint32_t part)
+{
+	for (size_t i = s->judged; i < s->filters.n; i++)
+		if (scan_file_may_prune(&s->parts.v[part], s->filters.v[i]))
+			return true;
+	return false;
+}
+
 void scan_prune(struct scan_source *s)
 {
 	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
+	bool is_prunable = true;
 	for (size_t i = 0; s->judged < s->filters.n && i < s->units.n; i++) {
+		if (!i || s->units.v[i].part != s->units.v[i - 1].part)
+			is_prunable = may_prune(s, s->units.v[i].part);
+		if (!is_prunable)
+			continue;
 		scan_cursor_move(c, &s->units.v[i]);
 		if (scan_cursor_prunes(c, s->judged))
 			s->units.v[i].rows = 0;
