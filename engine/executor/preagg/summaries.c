@@ -323,6 +323,7 @@ void preagg_summaries_close(struct preagg *p)
 		for (size_t i = 0; i < d->proofs.n; i++) {
 			scan_cache_release(d->proofs.v[i]->block);
 			free(d->proofs.v[i]->to);
+			vec_free(&d->proofs.v[i]->kept);
 			free(d->proofs.v[i]);
 		}
 		scan_cache_release(d->lesson);

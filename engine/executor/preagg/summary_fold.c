@@ -34,7 +34,7 @@ static bool keeps_any(const struct preagg_file *f)
 {
 	bool keeps = true;
 	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++)
-		keeps &= !preagg_file_needs(f, i) || f->proofs[i]->keeps_any;
+		keeps &= !preagg_file_needs(f, i) || f->proofs[i]->kept.n;
 	return keeps;
 }
 
@@ -43,10 +43,8 @@ uint64_t preagg_fold_rows(const struct preagg_file *f)
 	const struct preagg_summary *s = f->block->data;
 	const struct preagg_proof *first = first_proof(f);
 	uint64_t rows = first ? 0 : s->head.rows;
-	for (size_t class = 0; first && class < s->head.n_classes[s->head.first]; class ++)
-		rows += first->to[class] == PREAGG_DROPPED
-		                ? 0
-		                : s->starts[class + 1] - s->starts[class];
+	for (size_t i = 0; first && i < first->kept.n; i++)
+		rows += s->starts[first->kept.v[i] + 1] - s->starts[first->kept.v[i]];
 	return keeps_any(f) ? rows : 0;
 }
 
@@ -195,9 +193,9 @@ static int add_file(struct folding *m, const struct preagg_file *f, struct err *
 	m->file = f;
 	m->rows[0] = 0;
 	m->n = first ? 0 : s->head.rows;
-	for (size_t class = 0; first && class < s->head.n_classes[s->head.first]; class ++) {
-		const uint32_t end = first->to[class] == PREAGG_DROPPED ? 0 : s->starts[class + 1];
-		for (uint32_t row = s->starts[class]; row < end; row++) {
+	for (size_t i = 0; first && i < first->kept.n; i++) {
+		const uint32_t *start = &s->starts[first->kept.v[i]];
+		for (uint32_t row = start[0], end = start[1]; row < end; row++) {
 			m->rows[m->n++] = row;
 			if (m->n == PREAGG_BATCH && add_batch(m, err) < 0)
 				return err->code;

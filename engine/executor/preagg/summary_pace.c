@@ -5,18 +5,35 @@
 #include "engine/executor/preagg/summary_priv.h"
 #include "lib/base/clock.h"
 
-#define SCAN_SHARE 0.2
-/* Users of a busy node mostly wait for each other's scans, which summaries end. */
-#define BUSY_SCAN_SHARE 0.4
 #define FASTEST_ROW_US 0.001 /* The least time that one thread takes for a row. */
 enum { LEAST_US = 250 };     /* Users do not notice a delay this short. */
-/* This ratio limits the building in a run that was slow for another reason. */
-enum { SCANNED_ROWS_PER_ROW = 4 };
+enum {
+	MEASURED_RATIO = 4
+}; /* A run is measured if it scans so many rows for each summarized one. */
+
+struct share { /* What a run may spend on builds, relative to its scan. */
+	double time;
+	double rows; /* This limits the building in a run that was slow for another reason. */
+};
+
+static bool is_busy(const struct preagg_summarizer *x)
+{
+	return x->preagg->job.source->threads > 0;
+}
+
+/* The busier a node is, the more its users wait for each other's scans, which summaries end. */
+static struct share share_of(const struct preagg_summarizer *x)
+{
+	if (!is_busy(x))
+		return (struct share){ .time = 0.2, .rows = 0.25 };
+	const bool has_task_for_each_core = x->preagg->job.source->threads == 1;
+	return has_task_for_each_core ? (struct share){ .time = 3, .rows = 1 }
+	                              : (struct share){ .time = 1, .rows = 0.5 };
+}
 
 static double share_us(const struct preagg_summarizer *x, double scan_us)
 {
-	const bool busy = x->preagg->job.source->threads > 0;
-	return (double)LEAST_US + scan_us * (busy ? BUSY_SCAN_SHARE : SCAN_SHARE);
+	return (double)LEAST_US + scan_us * share_of(x).time;
 }
 
 double preagg_pace_scan_us(const struct preagg_summarizer *x, const struct preagg_file *f)
@@ -56,7 +73,7 @@ void preagg_pace_measure(const struct preagg_summarizer *x)
 {
 	/* With many summaries, the fixed costs of a run would count for too few rows. */
 	const uint64_t rows = scanned_rows(x);
-	if (rows <= x->stats.rows * SCANNED_ROWS_PER_ROW)
+	if (rows <= x->stats.rows * MEASURED_RATIO)
 		return;
 	const double row_us = elapsed_us(x) / (double)(rows + x->stats.rows);
 	for (size_t i = 0; i < x->files.n; i++)
@@ -73,11 +90,14 @@ struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, boo
 		whole = fmin(whole, elapsed * (double)(rows + x->stats.rows) / (double)(rows + 1));
 		saved = fmax(whole - elapsed, 0);
 	}
+	/* Other tasks slow down the building as much as they have slowed down the scan. */
+	if (has_scanned && is_busy(x))
+		whole = fmax(whole, elapsed);
 	const int64_t left_us = (int64_t)(saved + share_us(x, whole)) - x->building_us;
 	return (struct preagg_pace){
 		.until_us = clock_mono_us() + left_us,
 		.has_begun = left_us <= 0,
-		.max_rows = x->stats.rows + rows / SCANNED_ROWS_PER_ROW + 1,
+		.max_rows = x->stats.rows + (uint64_t)((double)rows * share_of(x).rows) + 1,
 		.cancelled = x->preagg->job.source->cancelled,
 	};
 }

@@ -33,7 +33,8 @@ struct preagg_proof {             /* of how the query treats the classes of a gr
 	const struct preagg_grouping *grouping;
 	int32_t *to;    /* by class: that of the query's key, or PREAGG_DROPPED; NULL: not tried */
 	uint32_t stamp; /* of the key's classes at that time */
-	bool holds, keeps_any;
+	VEC(uint16_t) kept; /* The classes that the query does not drop. */
+	bool holds;
 	bool needs_all_groups; /* it holds only if no row group of the file was pruned */
 };
 

@@ -66,7 +66,8 @@ static void try_proof(const struct preagg_dimension *d, struct preagg_proof *pro
 	for (size_t class = 0; class < n; class ++)
 		to[class] = PREAGG_UNSEEN;
 	proof->holds = true;
-	proof->keeps_any = proof->needs_all_groups = false;
+	proof->needs_all_groups = false;
+	proof->kept.n = 0;
 	int32_t own = PREAGG_UNSEEN;
 	for (uint32_t code = 0, next = 0; proof->holds && code < g->head.n_codes; code++) {
 		const uint16_t class = g->classes[code];
@@ -85,8 +86,10 @@ static void try_proof(const struct preagg_dimension *d, struct preagg_proof *pro
 	}
 	for (size_t class = 0; class < n; class ++) {
 		to[class] = to[class] == PREAGG_UNSEEN ? PREAGG_DROPPED : to[class];
-		proof->keeps_any |= to[class] != PREAGG_DROPPED;
-		proof->needs_all_groups |= has_unseen[class] && to[class] != PREAGG_DROPPED;
+		if (to[class] == PREAGG_DROPPED)
+			continue;
+		vec_push(&proof->kept, (uint16_t)class);
+		proof->needs_all_groups |= has_unseen[class];
 	}
 }
 

@@ -274,6 +274,22 @@ static bool will_be_too_large(const struct preagg_summing *m)
 	return expected_distinct(least, m->pass->file->account.rows) > (double)m->pass->max_rows;
 }
 
+/* A large table exceeds the processor's caches. This loop loads both ends of each cell early, so that the states' loops find them. */
+static void count_rows(struct preagg_hash table, const uint32_t *slots, size_t n)
+{
+	enum { AHEAD = 48, CACHED_WORDS = 1 << 15 };
+	const size_t ahead = table.capacity * table.width > CACHED_WORDS ? AHEAD : 0;
+	for (size_t i = 0; i < n + ahead; i++) {
+		if (ahead && i < n) {
+			const uint64_t *cell = &table.cells[slots[i] * table.width];
+			__builtin_prefetch(cell, 1);
+			__builtin_prefetch(cell + table.width - 1, 1);
+		}
+		if (i >= ahead)
+			table.cells[slots[i - ahead] * table.width]++;
+	}
+}
+
 /* Returns PREAGG_PAUSED, and adds no row, if the table is still growing. */
 static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
                      const struct preagg_pace *pace, struct err *err)
@@ -300,9 +316,7 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
 		preagg_hash_add(&m->table, m->combinations, n, m->slots, added);
 	for (size_t i = 0; !m->hashed && i < n; i++)
 		m->slots[i] = (uint32_t)m->combinations[i];
-	const struct preagg_hash table = m->table; /* or each row would reload its fields */
-	for (size_t i = 0; i < n; i++)
-		table.cells[m->slots[i] * table.width]++;
+	count_rows(m->table, m->slots, n);
 	for (size_t i = 0; i < x->states.n; i++) {
 		const struct preagg_state *s = &x->states.v[i];
 		if (m->places[s->word] != SIZE_MAX && update_state(m, s, n))
