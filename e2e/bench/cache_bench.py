@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""The Star Schema Benchmark with ranges of dates that widen, narrow and slide: the query cache on against off, 10 clients.
+"""The Star Schema Benchmark with ranges of dates that widen, narrow and slide: the default reuse against none, 10 clients.
 
-ROOST_BENCH_SCALE is the scale factor (1). Tables are partitioned by quarter; the result cache is off. Every answer is compared with
+ROOST_BENCH_SCALE is the scale factor (10). Tables are partitioned by quarter; the result cache is off. Every answer is compared with
 DuckDB's.
 """
 import argparse
@@ -20,15 +20,16 @@ import ssb_oracle
 import tpc_data
 import tpc_engine
 
-SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
+SCALE = os.environ.get("ROOST_BENCH_SCALE", "10")
 CLIENTS = 10
-ON = "SET enable_query_cache = true, roost_enable_result_cache = false, roost_scan_summaries = off"
-OFF = "SET enable_query_cache = false, roost_scan_summaries = off"
+ON = "SET roost_enable_result_cache = false"
+OFF = "SET enable_query_cache = false, roost_enable_result_cache = false, roost_scan_summaries = off"
 RANGES = [(19920101, 19971231), (19920101, 19981231), (19930101, 19971231), (19920630, 19980630), (19920701, 19980331)]  # a round each
 QUARTERS = ", ".join(f"PARTITION p{year}{month:02} VALUES LESS THAN ('{year}{month:02}01')"
                      for year in range(1992, 2000) for month in (1, 4, 7, 10))
 LOCAL = "DISTRIBUTED BY HASH(lo_custkey) BUCKETS 1"
 BUCKET = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
+TABLES = {"flat": (True, LOCAL), "star": (False, LOCAL), "star in object storage": (False, BUCKET)}
 JOINS = (" JOIN dates ON lo_orderdate = d_datekey JOIN customer ON lo_custkey = c_custkey JOIN supplier ON lo_suppkey = s_suppkey "
          "JOIN part ON lo_partkey = p_partkey")
 
@@ -47,7 +48,7 @@ class Table:
         self.change(f"ANALYZE TABLE {name}")
 
     def change(self, sql: str) -> None:
-        self.engine.sql(sql, database="ssb", init_command="SET query_timeout = 3600")
+        self.engine.sql(sql, database="ssb", init_command=f"{OFF}, query_timeout = 3600")
 
     def texts(self, query: str, days: tuple[int, int]) -> tuple[str, str]:
         """Ours and DuckDB's."""
@@ -107,6 +108,7 @@ class Table:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", required=True, type=pathlib.Path)
+    parser.add_argument("--tables", nargs="+", default=list(TABLES), choices=list(TABLES))
     args = parser.parse_args()
     suite, wrong = tpc_data.Suite("ssb", SCALE), 0
     tpc_engine.enter_with(suite)
@@ -114,15 +116,16 @@ def main() -> int:
              f"`ROOST_BENCH_SCALE={SCALE} make bench PART=cache`, {os.cpu_count()} cores for all processes: "
              "one BE, one CN. The "
              "Star Schema Benchmark's 13\nqueries over tables partitioned by quarter, result cache off, answers compared with DuckDB's. "
-             f"Time relative to a session without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
+             "Time with the query cache and summaries at their defaults,\n"
+             f"relative to a session without both: geometric mean (worst). Warm: {CLIENTS} clients, "
              "the median of five ranges of dates that "
-             "widen, narrow and slide. The others: one client, once. After the second range, entries by partition are stored "
-             "in the background.", "",
+             "widen, narrow and slide. The others: one client, once.", "",
              "| table | first run | second range | warm | after a restart of all | first run after 1% was appended |",
              "|---|---|---|---|---|---|"]
     with tpc_engine.loaded(suite, 1, 1) as engine:
-        for title, flat, place in (("flat", True, LOCAL), ("star", False, LOCAL), ("star in object storage", False, BUCKET)):
-            table = Table(engine, suite, title.replace(" ", "_"), flat, place)
+        engine.sql("SET GLOBAL enable_query_cache = DEFAULT, GLOBAL roost_scan_summaries = DEFAULT")
+        for title in args.tables:
+            table = Table(engine, suite, title.replace(" ", "_"), *TABLES[title])
             lines.append(f"| {title} | " + " | ".join(f"{statistics.geometric_mean(g):.2f} ({max(g):.2f})" for g in table.ratios()) + " |")
             print(lines[-1], f"{table.wrong} wrong", flush=True)
             wrong += table.wrong

@@ -144,6 +144,10 @@ class Run:
     cpu: float  # seconds for each report, with the background work that follows
     responses: list[float]
 
+    @property
+    def p95(self) -> float:
+        return sorted(self.responses)[len(self.responses) * 95 // 100]
+
 
 @dataclasses.dataclass
 class Bench:
@@ -212,16 +216,22 @@ class Bench:
         for account in self.accounts:
             account.cursor.execute(f"SET {variables}")
 
-    def measure(self, mix: str) -> str:
-        self.run(mix, self.args.reports // 2)
+    def measure(self, mix: str) -> tuple[str, str]:
+        """Returns the cells for the second half of the reports, and those for the first."""
+        for request in self.draw(mix, 1):
+            self.send(request)
+        scan_bench.await_idle([self.engine])
+        with scan_bench.profiled(self.args.perf and f"{self.args.perf}.{mix}.first"):
+            first = self.run(mix, self.args.reports // 2)
         with scan_bench.profiled(self.args.perf and f"{self.args.perf}.{mix}"):
             run = self.run(mix, self.args.reports // 2)
         summaries = self.summaries(mix)
         while self.books.steps < 3:  # a short run has each kind of change too
             self.books.change()
         self.check(mix)
-        slowest = max(run.responses) / statistics.mean(run.responses)
-        return f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / self.baseline(mix):.3f} | {slowest:.1f} | {summaries}"
+        slowest, baseline = max(run.responses) / statistics.mean(run.responses), self.baseline(mix)
+        return (f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / baseline:.3f} | {slowest:.1f} | {summaries}",
+                f"{mix} | {1000 * first.cpu:.1f} | {first.cpu / baseline:.3f} | {first.p95:.2f} | {first.p95 / run.p95:.1f}")
 
 
 def load(bench: Bench, senders: int, seconds: float, pause: float = 0) -> list[Response]:
@@ -324,7 +334,9 @@ def measure(args: argparse.Namespace, rows: int, table: str, limits: cpu_limits.
         return
     with started(args, rows, table) as bench:
         for mix in args.mixes:
-            yield "mixes", f"{TABLES[table]} | {bench.measure(mix)}"
+            later, first = bench.measure(mix)
+            yield "mixes", f"{TABLES[table]} | {later}"
+            yield "first", f"{TABLES[table]} | {first}"
         if table == "iceberg" and args.seconds:
             yield "crowd", crowd(bench)
             yield "doubling", doubling(bench, limits)
@@ -424,7 +436,7 @@ stored summaries. The last row of each cache is the second half of its reports. 
 def report(args: argparse.Namespace, lines: dict[str, str]) -> str:
     return f"""# Month end
 `{scan_bench.command()}`.
-{args.users:,} accounts send {args.reports:,} reports on the ledger, {args.sessions} at a time, and the second half is measured.
+{args.users:,} accounts send {args.reports:,} reports on the ledger, {args.sessions} at a time, and this table has the second half.
 A row access policy restricts {LEVELS.count("country") / len(LEVELS):.0%} of them to the entities of one of 40 countries,
 and {LEVELS.count("region") / len(LEVELS):.0%} to one of 4 regions; a role exempts the others. Dates are relative to `current_date()`.
 After every {REPORTS_PER_MODEL} reports, dbt's statements rebuild a table that no report reads, and somebody logs in with a new token.
@@ -441,6 +453,11 @@ The last column is the CPU time in interleaved runs without the query and result
 | Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |
 |---|---|---|---|---|---|---|
 {lines["mixes"]}
+The first half decodes further columns and builds the summaries. It follows one round of each report from a single session.
+
+| Rows | Table | Users | First half: CPU ms a report | Relative to DuckDB | p95 response, s | Relative to the second half |
+|---|---|---|---|---|---|---|
+{lines["first"]}
 Then {args.users:,} sessions send narrow reports on Iceberg for {args.seconds / 2:g} s, after random pauses of {args.pause:g} s on average.
 
 | Rows | Reports a second | CPU ms a report: CN | FE | BE | Response, s: median | p95 | Slowest |
@@ -489,7 +506,7 @@ def main() -> None:
     parser.add_argument("--mixes", nargs="*", default=["narrow", "broad"], choices=["narrow", "broad"])
     parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
     parser.add_argument("--sessions", type=int, default=32)
-    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured. With --copies: of step 1")
+    parser.add_argument("--reports", type=int, default=3000, help="of each mix; each half is measured. With --copies: of step 1")
     parser.add_argument("--samples", type=int, default=50, help="reports of each mix that time DuckDB")
     parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
     parser.add_argument("--users", type=int, default=1000, help="accounts, each with a session")
@@ -500,7 +517,7 @@ def main() -> None:
     parser.add_argument("--cache-shares", type=float, nargs="*", default=[], help="with --copies: further steps with smaller data caches")
     parser.add_argument("--tls", action="store_true", help="only compares the CPU time with that without TLS")
     parser.add_argument("--old", type=pathlib.Path, help="only compares the CPU time with that of the programs in this directory")
-    parser.add_argument("--perf", help="records profiles in PERF.narrow, PERF.broad and PERF.doubling")
+    parser.add_argument("--perf", help="records profiles in PERF.MIX.first, PERF.MIX and PERF.doubling")
     parser.add_argument("--out", type=pathlib.Path)
     parser.set_defaults(latency=[0], reload=False)
     args = parser.parse_args()

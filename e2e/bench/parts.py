@@ -32,7 +32,7 @@ PARTS = {
     "failover": Part("how long writes pause when a zone is cut off."),
     "clickbench": Part("ClickBench's queries on generated rows, relative to DuckDB. Set `ROOST_CLICKBENCH` to a clone of ClickBench.",
                        "tpc.py clickbench"),
-    "cache": Part("SSB with the query cache, relative to without it. A first run is slower, because it stores the entries."),
+    "cache": Part("SSB at scale 10 with the query cache and summaries, relative to without them."),
     "firstrun": Part("what summaries cost and save in the first runs of a report."),
     "lookups": Part("the CPU time and rate of lookups by primary key, also during upserts."),
     "functions": Part("the CPU time of scalar and aggregate functions, relative to DuckDB."),
