@@ -53,7 +53,8 @@ void step_restore(struct step *s, json_t *conditions)
 		step_ask(s, ASK_MS);
 	} else if (!data_get(fe, "restore") &&
 	           !step_condition_is(step_condition(cr, "Ready"), "True")) {
-		step_wait(s, "the FE has not reported whether it awaits a restore");
+		autofree char *why = step_silence(s);
+		step_wait(s, "the FE has not reported whether it awaits a restore%s", why);
 		step_ask(s, ASK_MS);
 	}
 }

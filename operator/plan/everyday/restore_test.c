@@ -47,6 +47,18 @@ static void the_annotation_closes_a_new_cluster(void **unused)
 	assert_false(gates(reconcile(w)));
 }
 
+static void the_wait_names_why_the_fe_is_unreachable(void **unused)
+{
+	(void)unused;
+	_cleanup_json_ json_t *w = start(ANNOTATION, "\"r\"");
+	reconcile(w);
+	set_fe(w, 100, "{}");
+	data_set(w, "fe.ok", json_false());
+	data_set(w, "fe.error", json_string("the name does not resolve"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_non_null(strstr(condition(plan, "Ready", "message"), "(the name does not resolve)"));
+}
+
 static void the_annotation_restarts_no_running_cluster(void **unused)
 {
 	(void)unused;
@@ -86,6 +98,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_annotation_closes_a_new_cluster),
+		cmocka_unit_test(the_wait_names_why_the_fe_is_unreachable),
 		cmocka_unit_test(the_annotation_restarts_no_running_cluster),
 		cmocka_unit_test(an_offline_cluster_needs_no_window),
 		cmocka_unit_test(a_proxy_may_precede_the_fe),
