@@ -87,6 +87,16 @@ def test_an_iceberg_table_equals_its_twin(lake, spec):
             assert {transform(v) for v in file.read([source.name])[0].unique().to_pylist()} == {task.file.partition[at]}
 
 
+@pytest.mark.parametrize(("column", "width", "least"), [("INT", 10, -2147483640), ("BIGINT", 10, -9223372036854775800),
+                                                        ("DECIMAL(2, 0)", 70, -70)])
+def test_a_truncated_partition_value_stays_in_its_type(lake, column, width, least):
+    table = f"glue.d.truncated{-least}"
+    lake.sql(f"CREATE TABLE {table} (v {column}) PARTITION BY (truncate(v, {width}))")
+    lake.refused(f"INSERT INTO {table} VALUES (5), ({least - 1})", f"No partition can hold the value {least - width}")
+    lake.sql(f"INSERT INTO {table} VALUES (5), ({least})")
+    assert [lake.sql(f"SELECT v FROM {table} WHERE v = {v}") for v in (5, least)] == [((5,),), ((least,),)]
+
+
 @pytest.mark.soak
 def test_spark_reads_and_filters_every_type(lake):
     lake.sql(f"CREATE TABLE glue.d.for_spark PARTITION BY (flag) AS SELECT * FROM {lake.source}")

@@ -189,6 +189,15 @@ static bool transform_column(const struct duck_keys *k, size_t column,
 	return true;
 }
 
+/* Truncation rounds down, which may leave the type's range. The manifest's bounds would then wrap, and hide all of its files. */
+static bool fits_manifest(const struct datum_transform *how, struct datum d)
+{
+	const size_t bytes = how->to.kind == TYPES_DECIMAL  ? datum_decimal_bytes(how->to.precision)
+	                     : how->to.kind == TYPES_BIGINT ? sizeof(int64_t)
+	                                                    : sizeof(int32_t);
+	return how->kind != DATUM_TRUNCATE || d.number >= 0 || !(~d.number >> (8 * bytes - 1));
+}
+
 /* The row's values as a JSON array, or NULL if the FE could not read one back, which `text` then has. */
 static char *partition_of(const struct duck_keys *k, const struct datum_transform *how, size_t row,
                           struct buf *text)
@@ -197,7 +206,8 @@ static char *partition_of(const struct duck_keys *k, const struct datum_transfor
 	for (size_t c = 0; c < k->n_columns; c++) {
 		const struct datum d = *duck_keys_at(k, c, row);
 		buf_reset(text);
-		if (d.known && !datum_print_exactly(how[c].to, d, text))
+		if (d.known &&
+		    !(datum_print_exactly(how[c].to, d, text) && fits_manifest(&how[c], d)))
 			return NULL;
 		if (json_array_append_new(values,
 		                          d.known ? json_string(buf_cstr(text)) : json_null()))
