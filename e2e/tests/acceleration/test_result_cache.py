@@ -1,5 +1,6 @@
 """With default settings, the result cache answers as a new run would, and the history has the reason for each miss."""
 import itertools
+import re
 
 import pyarrow as pa
 import pymysql
@@ -93,7 +94,7 @@ def test_a_hit_has_the_record_and_the_limits_of_its_own_account(engine):
                    f"WITH ('cpu_weight' = '1', 'mem_limit' = '50%', 'big_query_scan_rows_limit' = '{rows}')")
     query, personal = "SELECT sum(k * 3) FROM t", "SELECT current_user(), sum(k) FROM t"
     root, ann = (outcomes(engine, query, personal, user=user) for user in ("root", "ann"))
-    assert reasons(ann) == [HIT, "other date or rights"]
+    assert reasons(ann) == [HIT, "not stored"]
     assert "ann" in ann[1]["rows"][0][0]
     assert (ann[0]["USER"], ann[0]["RESOURCE_GROUP"]) == ("ann", "of_ann")
     assert all(ann[0][name] == root[0][name] for name in ("rows", "RETURN_ROWS", "DIGEST", "TABLES_READ"))
@@ -110,6 +111,41 @@ def test_a_denied_account_does_not_learn_that_another_ran_the_statement(engine):
     history = "SELECT cache_miss FROM information_schema.query_history WHERE user LIKE '%eve%' AND stmt LIKE '%d.t%'"
     first, second = engine.wait("the records", lambda: len(rows := engine.sql(history)) == 2 and rows)
     assert first == second
+
+
+def test_a_miss_tells_only_of_the_accounts_own_runs(engine):
+    for sql in ("CREATE USER amy", "CREATE USER max", "CREATE TABLE pay AS SELECT 'amy' AS who, 1 AS k UNION ALL SELECT 'max', 2",
+                "CREATE TABLE readers AS SELECT 'amy' AS reader, 'amy' AS whom",
+                "GRANT SELECT ON d.pay TO amy", "GRANT SELECT ON d.pay TO max"):
+        engine.sql(sql, database="d")
+    before, after, altered = (f"SELECT sum(k + {n}) FROM pay" for n in (1, 2, 3))
+    outcomes(engine, before, user="max")
+    engine.sql("CREATE ROW ACCESS POLICY d.own AS (w VARCHAR) RETURNS BOOLEAN -> "
+               "w IN (SELECT whom FROM d.readers WHERE current_user() LIKE concat('%', reader, '%'))")
+    engine.sql("ALTER TABLE d.pay ADD ROW ACCESS POLICY d.own ON (who)")
+    outcomes(engine, after, altered, user="max")
+    assert reasons(outcomes(engine, before, after, user="amy")) == ["not stored"] * 2
+    engine.sql("INSERT INTO d.readers VALUES ('amy', 'max')")
+    assert reasons(outcomes(engine, after, user="amy")) == ["other date or rights"]
+    engine.sql("ALTER TABLE d.pay ADD COLUMN note INT")
+    assert reasons(outcomes(engine, altered, after, user="amy")) == ["not stored", "definition changed"]
+
+
+def test_a_plan_of_an_account_with_other_rights_is_not_revealed(engine):
+    for sql in ("CREATE TABLE bonus AS SELECT 'ida' AS who, 1 AS k UNION ALL SELECT 'joe', 2",
+                "CREATE TABLE staff AS SELECT who AS login FROM bonus",
+                "CREATE ROW ACCESS POLICY mine AS (w VARCHAR) RETURNS BOOLEAN -> "
+                "w IN (SELECT login FROM staff WHERE current_user() LIKE concat('%', login, '%'))",
+                "ALTER TABLE bonus ADD ROW ACCESS POLICY mine ON (who)",
+                "CREATE USER ida", "CREATE USER joe", "GRANT SELECT ON d.bonus TO ida", "GRANT SELECT ON d.bonus TO joe"):
+        engine.sql(sql, database="d")
+    outcomes(engine, *[f"SELECT sum(k) FROM bonus WHERE k < {n}" for n in range(5, 9)], user="ida")
+    seen = []
+    for query in "SELECT sum(k) FROM bonus WHERE k < 8", "SELECT max(k) FROM bonus WHERE k < 8":
+        run, profile = outcomes(engine, "SET enable_profile = true", query, "SELECT get_query_profile(last_query_id())", user="joe")
+        assert run["rows"] == ((2,),)
+        seen.append([run["CACHE_HIT"], *re.findall(r"(?:Bindings|Snapshots|Optimizations|Placements): \d+", profile["rows"][0][0])])
+    assert len(seen[0]) == 5 and seen[0] == seen[1]
 
 
 def test_a_materialized_view_that_stops_is_not_answered(engine):

@@ -1,4 +1,6 @@
 /* What others see of a query on its way, and which profiles are kept. */
+#include <sys/param.h>
+
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/scheduler/profile/private.h"
@@ -46,6 +48,12 @@ static double cost_of(struct sql_query *q)
 	return data_get_num(cost, "money.total", 0);
 }
 
+/* Accounts with other entitlements share generic plans, so the use of one would reveal their statements. */
+static bool hides_cached_plans(const struct sql_query *q)
+{
+	return q->retry.policies.restricted;
+}
+
 static void complete_record(struct sql_query *q)
 {
 	struct profile_record *r = &q->watch.record;
@@ -57,9 +65,6 @@ static void complete_record(struct sql_query *q)
 	/* An FE of the previous release would show the reason as a part of CACHE_HIT. */
 	if (!meta_level_reached(q->cx->server->meta, META_LEVEL_21))
 		r->miss = PROFILE_MISS_NONE;
-	/* A query without a plan may have been denied. Its account must not learn that another has run it. */
-	if (!d)
-		r->miss = PROFILE_MISS_NONE;
 	r->digest = !q->sink       ? 0 /* it is only a part of its statement */
 	            : q->generic   ? q->generic->generic->digest
 	            : q->statement ? q->statement
@@ -70,9 +75,10 @@ static void complete_record(struct sql_query *q)
 	if (d) {
 		r->cpu_cost = d->cost.values;
 		r->mem_cost = d->cost.bytes;
-		r->cache = d->cached.hits       ? PROFILE_QUERY_CACHE
-		           : q->attempt.planned ? PROFILE_PLAN_CACHE
-		                                : PROFILE_NO_CACHE;
+		const bool shows_plan = q->attempt.planned && !hides_cached_plans(q);
+		r->cache = d->cached.hits ? PROFILE_QUERY_CACHE
+		           : shows_plan   ? PROFILE_PLAN_CACHE
+		                          : PROFILE_NO_CACHE;
 		profile_record_tables(r, d->cost.tables);
 	}
 	if (q->cx->session)
@@ -88,9 +94,11 @@ static bool may_quote_data(const struct sql_query *q, int rc)
 
 static json_t *steps_json(const struct sql_query *q)
 {
-	return json_pack("{s:i, s:i, s:i, s:i}", "bindings", q->steps[SQL_STEP_BIND], "snapshots",
-	                 q->steps[SQL_STEP_SNAPSHOT], "optimizations", q->steps[SQL_STEP_OPTIMIZE],
-	                 "placements", q->steps[SQL_STEP_PLACE]);
+	const unsigned least = hides_cached_plans(q) ? 1 : 0;
+	return json_pack("{s:i, s:i, s:i, s:i}", "bindings", MAX(q->steps[SQL_STEP_BIND], least),
+	                 "snapshots", q->steps[SQL_STEP_SNAPSHOT], "optimizations",
+	                 MAX(q->steps[SQL_STEP_OPTIMIZE], least), "placements",
+	                 q->steps[SQL_STEP_PLACE]);
 }
 
 int sql_query_watched(struct sql_query *q, int rc)

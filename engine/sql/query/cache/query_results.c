@@ -1,8 +1,10 @@
 /* Reads and fills the result cache (results.h). */
 #include "engine/sql/query/cache/query_results.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/common/exchange/format.h"
 #include "engine/parser/translate/allow.h"
@@ -10,6 +12,7 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/plancache/results.h"
+#include "engine/sql/session/session_priv.h"
 #include "lib/base/buf.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -55,18 +58,55 @@ char *sql_query_bound_key(const struct sql_query *q, const char *kind)
 	                 cx->rewrites, cx->zone, encoded);
 }
 
-/* Answers as the query's resolver does, and records a changed answer as the reason of a miss. */
-static bool answer_and_compare(void *query, const struct sql_dependency *d, struct sql_answer *ret)
+/* What a result depended on when an account last received it. A shared entry cannot give the reason for a miss, because it would
+ * reveal the statements of accounts with other rights. */
+struct last_run {
+	struct sql_entry entry;
+	uint64_t definitions;   /* The log index of the latest change. */
+	uint64_t variant, rows; /* Hashes that do not depend on the order. */
+};
+static const struct sql_entry_type last_run_entry = { .size = sizeof(struct last_run) };
+
+static struct last_run *new_last_run(const struct sql_dependencies *all)
 {
-	struct sql_query *q = query;
-	const struct sql_resolver resolver = sql_query_resolver(q);
-	const bool answered = resolver.answer(resolver.arg, d, ret);
-	if (answered && memcmp(ret, &d->answer, sizeof(*ret)) == 0)
-		return true;
-	profile_record_miss(&q->watch.record, sql_dependency_varies(d) ? PROFILE_MISS_VARIANT
-	                                      : d->kind == SQL_ON_ROWS ? PROFILE_MISS_DATA
-	                                                               : PROFILE_MISS_DEFINITION);
-	return answered;
+	struct last_run *run = sql_entry_new(&last_run_entry, NULL);
+	for (size_t i = 0; i < all->list.n; i++) {
+		const struct sql_dependency *d = &all->list.v[i];
+		const struct str answer = { (const char *)&d->answer, sizeof(d->answer) };
+		const bool is_of_plan = d->kind == SQL_ON_PART && d->id == META_PART_PLACEMENT;
+		if (sql_dependency_varies(d))
+			run->variant += str_hash(answer, d->kind);
+		else if (d->kind == SQL_ON_ROWS)
+			run->rows += str_hash(answer, (uint64_t)d->id);
+		else if (!is_of_plan)
+			run->definitions = MAX(run->definitions, d->answer.words[0]);
+	}
+	return run;
+}
+
+static enum profile_miss difference_of(const struct last_run *last, const struct last_run *now)
+{
+	if (last->definitions != now->definitions)
+		return PROFILE_MISS_DEFINITION;
+	if (last->variant != now->variant)
+		return PROFILE_MISS_VARIANT;
+	return last->rows != now->rows ? PROFILE_MISS_DATA : PROFILE_MISS_ABSENT;
+}
+
+/* Remembers that the account has received the result. After a miss, what has changed since its last run becomes the reason. */
+static void record_run(struct sql_query *q, const char *key, const struct sql_result *r)
+{
+	const struct sql_session *s = q->cx->session;
+	struct sql_store *store = q->cx->server->results;
+	const struct sql_answer digest = sql_answer_digest(str_of(key));
+	autofree char *own = xasprintf("run %" PRIx64 " %" PRIx64 " %lld %s", digest.words[0],
+	                               digest.words[1], (long long)s->made, s->user);
+	_cleanup_(sql_entry_dropp) struct sql_entry *last =
+		sql_store_get(store, own, &last_run_entry, sql_query_resolver(q));
+	struct last_run *now = new_last_run(&r->entry.dependencies);
+	if (last)
+		profile_record_miss(&q->watch.record, difference_of((struct last_run *)last, now));
+	sql_store_put(store, own, &now->entry, 0);
 }
 
 static struct sql_result *find(struct sql_query *q)
@@ -74,10 +114,14 @@ static struct sql_result *find(struct sql_query *q)
 	q->watch.record.miss = exclusion_of(q);
 	if (q->watch.record.miss != PROFILE_MISS_NONE)
 		return NULL;
-	q->watch.record.miss = PROFILE_MISS_ABSENT;
 	autofree char *key = sql_cache_key(q->cx, "result", buf_cstr(&q->text));
-	return sql_store_get(q->cx->server->results, key, &sql_result_entry,
-	                     (struct sql_resolver){ answer_and_compare, q });
+	struct sql_result *r = sql_store_get(q->cx->server->results, key, &sql_result_entry,
+	                                     sql_query_resolver(q));
+	if (r)
+		record_run(q, key, r);
+	else
+		q->watch.record.miss = PROFILE_MISS_ABSENT;
+	return r;
 }
 
 int sql_query_from_results(struct sql_query *q, bool *ret_found)
@@ -87,7 +131,6 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	*ret_found = r != NULL;
 	if (!*ret_found)
 		return 0;
-	q->watch.record.miss = PROFILE_MISS_NONE;
 	profile_record_tables(&q->watch.record, r->cost.tables);
 	int rc = sql_query_classify(q, &r->cost);
 	if (rc < 0)
@@ -151,5 +194,6 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 	for (size_t i = 0; i < r->n_names; i++)
 		r->names[i] = xstrdup(names[i]);
 	sql_depend_on_rows(&r->entry.dependencies, d->versions, d->n_versions);
+	record_run(q, key, r);
 	sql_results_put(q->cx->server->results, key, r);
 }
