@@ -47,9 +47,9 @@ The user's entries stay first, so a list that repeats the generated entries is u
 {{- range $field, $key := $keys }}
 {{- with $list := get $own $field }}
 {{- $taken := list }}
-{{- range . }}{{ $taken = append $taken (get . $key) }}{{ end }}
+{{- range . }}{{ $taken = append $taken (get . $key | toString | trimSuffix "/") }}{{ end }}
 {{- range get $generated $field | default list }}
-{{- if not (has (get . $key) $taken) }}{{ $list = append $list . }}{{ end }}
+{{- if not (has (get . $key | toString | trimSuffix "/") $taken) }}{{ $list = append $list . }}{{ end }}
 {{- end }}
 {{- $_ := set $own $field $list }}
 {{- end }}
@@ -64,13 +64,16 @@ The user's entries stay first, so a list that repeats the generated entries is u
 {{- $own := get ($cluster.spec | default dict) (printf "starRocks%sSpec" (title $role)) | default dict }}
 {{- $volumes := concat ($own.storageVolumes | default list) ((get $cluster $role).storageVolumes | default list) }}
 {{- range $volumes }}
-{{- if hasPrefix (print (clean (toString .mountPath)) "/") (print $path "/") }}true{{ end }}
+{{- if eq (clean (toString .mountPath)) $path }}true{{ end }}
 {{- end }}
 {{- $settings := regexFindAll `(?m)^\s*(meta_dir|storage_root_path)\s*=.*$` ((get $cluster $role).conf | default "") -1 }}
-{{- $default := printf `[=;]\s*(%s|\$\{(STARROCKS|DORIS)_HOME\})/%s\s*([/,;]|$)` (dir $path) (base $path) }}
+{{- $default := printf `[=;]\s*((/opt/starrocks|\$\{STARROCKS_ROOT\})/+%s|\$\{(STARROCKS|DORIS)_HOME\})/+%s\s*([/,;]|$)` $role (base $path) }}
 {{- $elsewhere := and $settings (not (regexMatch $default (last $settings | default ""))) }}
-{{- /* The chart cannot read the paths in a user's own ConfigMap. */}}
-{{- if and $volumes (or $elsewhere $own.configMapInfo) }}true{{ end }}
+{{- if and $volumes $elsewhere }}true{{ end }}
+{{- /* A list under cluster.spec may be complete, and an existing StatefulSet cannot get another claim. */}}
+{{- range $own.storageVolumes }}
+{{- if or $own.configMapInfo (hasPrefix (print (clean (toString .mountPath)) "/") $path) }}true{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* An empty zone follows the FE's TZ. Without one, the manifest shows that the forecast is in UTC. */}}

@@ -1,11 +1,17 @@
 {{- /* Rejects values that Kubernetes would accept, but that are mistakes. values.schema.json rejects unknown keys. */}}
 {{- $c := .Values.cluster }}
 {{- $resources := dict "operator.resources" (.Values.operator).resources "scaler.resources" (.Values.scaler).resources }}
+{{- $volumes := dict }}
+{{- $sizes := dict }}
 {{- range $role := list "fe" "be" "cn" }}
-{{- $_ := set $resources (printf "cluster.%s.resources" $role) (get $c $role | default dict).resources }}
+{{- $given := get $c $role | default dict }}
+{{- $_ := set $resources (printf "cluster.%s.resources" $role) $given.resources }}
+{{- $_ := set $volumes (print "cluster." $role) $given.storageVolumes }}
+{{- $_ := set $sizes (printf "cluster.%s.storage" $role) $given.storage }}
 {{- end }}
 {{- range $field, $role := pick ($c.spec | default dict) "starRocksFeSpec" "starRocksBeSpec" "starRocksCnSpec" "starRocksFeProxySpec" }}
 {{- $_ := set $resources (print "cluster.spec." $field) $role }}
+{{- $_ := set $volumes (print "cluster.spec." $field) ($role | default dict).storageVolumes }}
 {{- range $list, $containers := pick ($role | default dict) "sidecars" "initContainers" }}
 {{- range $i, $container := $containers }}
 {{- $_ := set $resources (printf "cluster.spec.%s.%s[%d].resources" $field $list $i) $container.resources }}
@@ -16,14 +22,23 @@
 {{- range $path, $given := $resources }}
 {{- range $kind, $amounts := pick ($given | default dict) "requests" "limits" }}
 {{- range $name, $amount := $amounts }}
-{{- $text := include "roost.text" $amount }}
 {{- if not (regexMatch `^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$` $name) }}
 {{- fail (printf "%s.%s.%s is not a resource. Use cpu, memory or ephemeral-storage" $path $kind $name) }}
 {{- end }}
-{{- if and (has $name (list "memory" "ephemeral-storage")) (not (regexMatch `^([0-9.]+([KMGTPE]i|[kMGTPE]|[eE]\+?[0-9]+)|[0-9]{7,}|0|)$` $text)) }}
-{{- fail (printf "%s.%s.%s cannot be %s. Write a size such as 512Mi or 4Gi: a plain number counts bytes, and m means thousandths of a byte" $path $kind $name $text) }}
+{{- if has $name (list "memory" "ephemeral-storage") }}{{ $_ := set $sizes (printf "%s.%s.%s" $path $kind $name) $amount }}{{ end }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{- range $path, $list := $volumes }}
+{{- range $i, $volume := $list }}{{ $_ := set $sizes (printf "%s.storageVolumes[%d].storageSize" $path $i) $volume.storageSize }}{{ end }}
+{{- end }}
+
+{{- /* Kubernetes prints 1.2Gi as 1288490188800m. */}}
+{{- range $path, $size := $sizes }}
+{{- $text := include "roost.text" $size }}
+{{- if not (regexMatch `^([0-9.]+([KMGTPE]i|[kMGTPE]|[eE]\+?[0-9]+)|[0-9]{7,}|[0-9]{10,}m|0|)$` $text) }}
+{{- fail (printf "%s cannot be %s. Write a size such as 512Mi or 4Gi: a plain number counts bytes, and m means thousandths of a byte" $path $text) }}
 {{- end }}
 {{- end }}
 

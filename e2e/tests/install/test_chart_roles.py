@@ -37,6 +37,9 @@ def volume(name, path):
     ({"cn": {"resources": {"requests": {"memory": 512}}}}, "cluster.cn.resources.requests.memory cannot be 512."),
     ({"be": {"resources": {"limits": {"memroy": "1Gi"}}}}, "cluster.be.resources.limits.memroy is not a resource"),
     ({"spec": {"starRocksBeSpec": {"limits": {"memory": "4GB"}}}}, "cluster.spec.starRocksBeSpec.limits.memory cannot be 4GB"),
+    ({"be": {"storage": "512m"}}, "cluster.be.storage cannot be 512m"),
+    ({"cn": {"storageVolumes": [{"name": "v", "mountPath": "/v", "storageSize": 20}]}},
+     "cluster.cn.storageVolumes[0].storageSize cannot be 20."),
     ({"spec": {"hibernat": True}}, "'hibernat' not allowed"),
     ({"spec": {"starRocksCnSpec": {"roostAutoscaling": {"keda": {"enable": False}}}}}, "'enable' not allowed"),
     ({"spec": {"starRocksBeSpec": {"tolerations": [{"efect": "NoSchedule"}]}}}, "'efect' not allowed"),
@@ -57,6 +60,17 @@ def test_the_operator_has_the_same_check_of_memory():
 def test_valid_sizes_and_a_close_at_the_maximum_are_accepted():
     resources = {"requests": {"cpu": "500m", "memory": 2000000000, "ephemeral-storage": "1.5G"}, "limits": {"memory": "4Gi", "a.io/gpu": 1}}
     assert spec_of({"cn": {"resources": resources, "maxReplicas": 4, "forecast": {"closes": [CLOSE]}}})
+
+
+def test_the_form_in_which_kubernetes_prints_a_fractional_size_is_accepted():
+    assert spec_of({"be": {"resources": {"limits": {"memory": "1288490188800m"}}}})  # 1.2Gi
+
+
+def test_the_operator_takes_an_affinity_that_the_cluster_does_not():
+    term = {"topologyKey": "zone", "labelSelector": {}, "matchLabelKeys": ["pod-template-hash"]}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    done = template({"operator": {"affinity": affinity}}, chart=REPO / "charts/roost")
+    assert "pod-template-hash" in done.stdout, done.stderr
 
 
 @pytest.mark.parametrize("role", ["fe", "be", "cn"])
@@ -89,14 +103,21 @@ def test_lists_of_the_spec_are_merged():
 
 
 @pytest.mark.parametrize(("conf", "path", "kept"), [
-    ("", "/opt/starrocks/be/storage/", False), ("", "/opt/starrocks/be", False), ("", "/opt/starrocks/be/stor", True),
+    ("", "/opt/starrocks/be/storage/", False), ("", "/opt/starrocks/be", True), ("", "/opt/starrocks/be/stor", True),
     ("storage_root_path = /data", "/data", False), ("# storage_root_path = /data", "/data", True),
     ("storage_root_path = /opt/starrocks/be/storage0", "/opt/starrocks/be/storage0", False),
     ("storage_root_path = ${STARROCKS_HOME}/storage;/data\nmem_limit = 1G", "/data", True),
+    ("storage_root_path = ${STARROCKS_ROOT}/be/storage", "/log", True),
     ("storage_root_path = /data; /opt/starrocks/be/storage\n", "/data", True)])
 def test_the_generated_volume_stays_while_it_holds_data(conf, path, kept):
     be = spec_of({"be": {"conf": conf, "storageVolumes": [volume("mine", path)]}})["starRocksBeSpec"]
     assert [v["name"] for v in be["storageVolumes"]] == ["mine", "be-data"][:1 + kept]
+
+
+def test_a_further_volume_keeps_the_generated_one_with_an_own_config_map():
+    own = {"starRocksBeSpec": {"configMapInfo": {"configMapName": "mine"}}}
+    be = spec_of({"be": {"storageVolumes": [volume("log", "/log")]}, "spec": own})["starRocksBeSpec"]
+    assert [v["name"] for v in be["storageVolumes"]] == ["log", "be-data"]
 
 
 @pytest.fixture(scope="module")
@@ -111,6 +132,9 @@ def released(tmp_path_factory):
     {"spec": {"starRocksFeSpec": {"feEnvVars": [DEBUG]}, "starRocksCnSpec": {"cnEnvVars": [DEBUG]}}},
     {"timeZone": "UTC", "spec": {"starRocksFeSpec": {"feEnvVars": [DEBUG, {"name": "TZ", "value": "UTC"}]}}},
     {"objectStorage": {"credentialsSecret": "s3"}, "spec": {"starRocksFeSpec": {"secrets": [{"name": "ca", "mountPath": "/ca"}, S3]}}},
+    {"objectStorage": {"credentialsSecret": "s3"}, "spec": {"starRocksFeSpec": {"secrets": [S3 | {"mountPath": "/etc/roost/s3/"}]}}},
+    {"spec": {"starRocksBeSpec": {"storageVolumes": [volume("parent", "/opt/starrocks/be")]}}},
+    {"spec": {"starRocksBeSpec": {"storageVolumes": [volume("a", "/a")], "configMapInfo": {"configMapName": "mine"}}}},
     {"storageClassName": "fast", "spec": {"starRocksBeSpec": {"storageVolumes": [volume("be-data", "/opt/starrocks/be/storage")]}}},
     {"be": {"conf": "storage_root_path = /a;/b"}, "spec": {"starRocksBeSpec": {"storageVolumes": [volume("a", "/a"), volume("b", "/b")]}}}])
 def test_values_of_the_previous_release_give_the_same_cluster(released, cluster):
