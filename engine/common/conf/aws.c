@@ -1,5 +1,6 @@
 #include "engine/common/conf/aws.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <pthread.h>
 #include <string.h>
@@ -7,6 +8,8 @@
 #include "lib/base/fd.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
+
+#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 enum { PROFILES_MAX = 4 * 1024 * 1024 };
 
@@ -16,11 +19,30 @@ const char *conf_aws_env(const char *name, const char *absent)
 	return value && *value ? value : absent;
 }
 
+/* As for the AWS CLI, a key has any case and ends at "=" or ":". Returns false for a line without either. */
+static bool read_setting(struct str line, json_t *profile)
+{
+	size_t n = 0;
+	while (n < line.len && line.p[n] != '=' && line.p[n] != ':')
+		n++;
+	if (n == line.len)
+		return false;
+	autofree char *key = str_dup(str_trim((struct str){ line.p, n }));
+	for (char *c = key; *c; c++)
+		*c = (char)tolower((unsigned char)*c);
+	const struct str value = str_trim((struct str){ line.p + n + 1, line.len - n - 1 });
+	(void)json_object_set_new(profile, key, json_stringn(value.p, value.len));
+	return true;
+}
+
 void conf_aws_read_section(struct str text, const char *section, json_t **profile)
 {
 	struct str line, head;
 	bool inside = false;
 	size_t key_indent = SIZE_MAX;
+	if (str_starts(text, BYTE_ORDER_MARK))
+		text = (struct str){ text.p + strlen(BYTE_ORDER_MARK),
+			             text.len - strlen(BYTE_ORDER_MARK) };
 	while (str_split(&text, '\n', &line)) {
 		struct str rest = str_trim(line);
 		if (!rest.len || *rest.p == '#' || *rest.p == ';')
@@ -36,12 +58,8 @@ void conf_aws_read_section(struct str text, const char *section, json_t **profil
 			continue;
 		}
 		/* Deeper lines are the nested settings of one service. */
-		if (!inside || indent > key_indent || !str_split(&rest, '=', &head) || !rest.p)
-			continue;
-		key_indent = indent;
-		autofree char *key = str_dup(str_trim(head));
-		rest = str_trim(rest);
-		(void)json_object_set_new(*profile, key, json_stringn(rest.p, rest.len));
+		if (inside && indent <= key_indent && read_setting(rest, *profile))
+			key_indent = indent;
 	}
 }
 
@@ -55,7 +73,7 @@ static int read_file(const char *variable, const char *name, const char *section
 	int rc = path ? fd_read_file(path, &text, err) : 0;
 	/* A container's user may have a HOME that it cannot read. */
 	if (rc == -ENOENT || rc == -ENOTDIR ||
-	    (rc == -EACCES && !conf_aws_env("AWS_PROFILE", NULL)))
+	    (rc == -EACCES && path == usual && !conf_aws_env("AWS_PROFILE", NULL)))
 		return 0;
 	if (rc == 0)
 		conf_aws_read_section(buf_str(&text), section, profile);

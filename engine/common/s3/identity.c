@@ -239,11 +239,7 @@ static int from_profile(struct ask *a)
 		               name);
 	if (data_get(profile, "role_arn"))
 		return from_profile_role(a, name, profile);
-	/* Without a known end the keys are read again after five minutes, so they can rotate. */
-	if (data_get(profile, "aws_access_key_id"))
-		return set_keys(a, data_text(profile, "aws_access_key_id"),
-		                data_text(profile, "aws_secret_access_key"),
-		                data_text(profile, "aws_session_token"), "");
+	/* The AWS SDK for Java prefers these to keys in the same profile. */
 	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++)
 		if (data_get(profile, unsupported[i]))
 			return err_set(
@@ -251,6 +247,11 @@ static int from_profile(struct ask *a)
 				"AWS profile '%s' uses %s, which is not supported; set the "
 				"variables from `aws configure export-credentials --format env`",
 				name, unsupported[i]);
+	/* Without a known end the keys are read again after five minutes, so they can rotate. */
+	if (data_get(profile, "aws_access_key_id"))
+		return set_keys(a, data_text(profile, "aws_access_key_id"),
+		                data_text(profile, "aws_secret_access_key"),
+		                data_text(profile, "aws_session_token"), "");
 	return NO_PROFILE_KEYS;
 }
 

@@ -1,10 +1,12 @@
 /* The profiles of the default credential chain. No case reaches the network. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -18,6 +20,8 @@ static const char config[] = "[default]\nregion = eu-north-1\n"
 			     "[profile finance]\nregion = eu-west-1\naws_access_key_id = HIDDEN\n"
 			     "s3 =\n  region = nested\n"
 			     "[profile sso]\nsso_session = company\n"
+			     "[profile both]\nsso_session = company\naws_access_key_id = OLD\n"
+			     "aws_secret_access_key = s\n"
 			     "[profile role]\nrole_arn = arn\nsource_profile = sso\n";
 static const char credentials[] =
 	"# a comment\r\n[finance] ; another\r\naws_access_key_id=FINANCE\r\n"
@@ -39,6 +43,7 @@ static void profiles(void **state)
 	} cases[] = {
 		{ "absent", "AWS_PROFILE names 'absent'" },
 		{ "sso", "uses sso_session" },
+		{ "both", "uses sso_session" },
 		{ "role", "requires a source_profile with access keys" },
 		{ "half", "lack an access key or a secret key" },
 		{ "", "AWS_EC2_METADATA_DISABLED" }, /* The default profile has no keys. */
@@ -66,8 +71,46 @@ static void profiles(void **state)
 	unlink(credentials_path);
 }
 
+/* Keys that are overlooked would leave the machine's role in use. */
+static void spellings(void **state)
+{
+	static const char *const files[] = {
+		"[default]\nAWS_ACCESS_KEY_ID = KEY\n",
+		"[default]\naws_access_key_id: KEY\n",
+		"\xEF\xBB\xBF[default]\naws_access_key_id = KEY\n",
+	};
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+		_cleanup_json_ json_t *profile = NULL;
+		conf_aws_read_section(str_of(files[i]), "default", &profile);
+		assert_string_equal(data_text(profile, "aws_access_key_id"), "KEY");
+	}
+}
+
+static void a_named_file_must_be_readable(void **state)
+{
+	enum { NOBODY = 65534 };
+	char path[] = "/tmp/roost-aws-XXXXXX";
+	_cleanup_json_ json_t *profile = NULL;
+	const uid_t me = geteuid();
+	(void)state;
+	clearenv();
+	put_file("AWS_SHARED_CREDENTIALS_FILE", path, credentials);
+	assert_int_equal(chmod(path, 0), 0);
+	if (me == 0 && seteuid(NOBODY) < 0)
+		skip();
+	const int rc = conf_aws_profile("default", &profile, &(struct err)ERR_INIT);
+	assert_int_equal(seteuid(me), 0);
+	unlink(path);
+	assert_int_equal(rc, -EACCES);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(profiles) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(profiles),
+		cmocka_unit_test(spellings),
+		cmocka_unit_test(a_named_file_must_be_readable),
+	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
