@@ -120,13 +120,24 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 	return check_size(s, err);
 }
 
+/* JSON has no number for NaN and infinity, so they are the strings that JavaScript and Java parse. */
+static void put_number(struct buf *out, struct str text)
+{
+	if (str_ends(text, "nan"))
+		(void)buf_adds(out, "\"NaN\"");
+	else if (str_ends(text, "inf"))
+		(void)buf_addf(out, "\"%sInfinity\"", str_starts(text, "-") ? "-" : "");
+	else
+		(void)buf_add(out, text.p, text.len);
+}
+
 static void put_cell(struct json_sink *s, enum sql_type type, const struct sql_cell *c)
 {
 	bool number = type >= SQL_TYPE_BOOL && type <= SQL_TYPE_DOUBLE && type != SQL_TYPE_LARGEINT;
 	if (!c->p)
 		(void)buf_adds(s->out, "null");
 	else if (number)
-		(void)buf_add(s->out, c->p, c->len);
+		put_number(s->out, (struct str){ c->p, c->len });
 	else if (type == SQL_TYPE_VARBINARY && s->hex_binary)
 		put_hex(s->out, c->p, c->len);
 	else
@@ -242,6 +253,7 @@ static void locate_error(const struct wire_http_sql *q, size_t statement, struct
 /* The uncommitted writes of a script, as of its last statement that succeeded. */
 struct pending {
 	size_t since; /* The number of the first statement that made one; 0 if there are none. */
+	size_t immediate; /* The number of the transaction's first statement that no rollback undoes, such as GRANT; or 0. */
 	VEC(int64_t) txns;
 };
 
@@ -250,8 +262,12 @@ static void pending_release(struct pending *p)
 	vec_free(&p->txns);
 }
 
-static void note_pending(struct pending *p, const struct sql_txn *t, size_t statement)
+static void note_pending(struct pending *p, const struct json_sink *s, size_t statement)
 {
+	const struct sql_txn *t = &s->session->txn;
+	const bool defines = s->session->defines && !s->n; /* SHOW and EXPLAIN have columns. */
+	if (!t->open || !p->immediate)
+		p->immediate = t->open && defines ? statement : 0;
 	if (!t->parts.n || !p->since)
 		p->since = t->parts.n ? statement : 0;
 	p->txns.n = 0;
@@ -268,6 +284,14 @@ static bool was_committed(const struct pending *p, struct meta *m)
 	return false;
 }
 
+/* Returns a sentence to append to the report of a rollback; malloc'd. */
+static char *immediate_note(const struct pending *p)
+{
+	return p->immediate ? xasprintf(". Statement %zu is not transactional, and stays in effect",
+	                                p->immediate)
+	                    : xstrdup("");
+}
+
 /* Adds to a statement's error what became of the statements before it. */
 static int explain_failure(const struct sql_session *s, const struct pending *p, size_t statement,
                            struct err *err)
@@ -282,17 +306,21 @@ static int explain_failure(const struct sql_session *s, const struct pending *p,
 		                "Statement %zu failed, and it is unknown whether the writes from "
 		                "statement %zu on were stored",
 		                statement, p->since);
+	autofree char *note = immediate_note(p);
 	return err_wrap(err,
 	                "Statement %zu failed and its transaction was rolled back, so the writes "
-	                "from statement %zu on were not stored",
-	                statement, p->since);
+	                "from statement %zu on were not stored%s",
+	                statement, p->since, note);
 }
 
-static int reject_open_transaction(const struct sql_session *s, struct err *err)
+static int reject_open_transaction(const struct sql_session *s, const struct pending *p,
+                                   struct err *err)
 {
+	autofree char *note = immediate_note(p);
 	return err_set(err, SQL_ERR(1105),
 	               "The transaction was rolled back because the script has no COMMIT; "
-	               "run BEGIN and COMMIT together%s",
+	               "run BEGIN and COMMIT together%s%s",
+	               note,
 	               s->autocommitted ? ". Its writes to external tables and FILES() were "
 	                                  "stored, because they commit at once"
 	                                : "");
@@ -309,13 +337,13 @@ static int run_statements(struct json_sink *s, struct err *err)
 	     from = rest.p) {
 		sql_audit_comment(s->session, from, sql);
 		autofree char *previous = xstrdup(id);
-		s->rows = s->affected = 0;
+		s->rows = s->affected = s->n = 0;
 		rc = on_cancelled(&s->sink)
 		             ? err_set(err, SQL_ERR(1317), "Query execution was interrupted")
 		             : sql_session_run_said(s->session, sql, &s->sink, err);
 		if (rc < 0)
 			break;
-		note_pending(&pending, &s->session->txn, ++done);
+		note_pending(&pending, s, ++done);
 		autofree char *warnings = json_array_size(s->session->warnings)
 		                                  ? data_json_text(s->session->warnings)
 		                                  : NULL;
@@ -328,7 +356,7 @@ static int run_statements(struct json_sink *s, struct err *err)
 		locate_error(s->q, done + 1, err);
 		return explain_failure(s->session, &pending, done + 1, err);
 	}
-	return s->session->txn.open ? reject_open_transaction(s->session, err) : 0;
+	return s->session->txn.open ? reject_open_transaction(s->session, &pending, err) : 0;
 }
 
 static int run_script(struct json_sink *s, struct err *err)

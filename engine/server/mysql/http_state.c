@@ -74,6 +74,8 @@ json_t *wire_http_state(const struct sql_session *s)
 		json_array_append_new(discarded, json_string("EXECUTE AS"));
 	if (s->roles)
 		json_array_append_new(discarded, json_string("SET ROLE"));
+	if (s->next_access)
+		json_array_append_new(discarded, json_string("SET TRANSACTION"));
 	json_t *user_variables = user_variables_of(s, discarded);
 	return json_pack("{s:o, s:o, s:o, s:o}", "database", database_of(s), "variables", variables,
 	                 "userVariables", user_variables, "discarded", discarded);
