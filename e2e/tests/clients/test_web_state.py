@@ -9,6 +9,7 @@ import pytest
 import requests
 from engine_fixture import PATIENCE
 from faults_fixture import Faulty
+from test_cli_load_again import workbook
 from workbench_fixture import Page
 
 pytestmark = pytest.mark.long("clients")
@@ -45,8 +46,8 @@ def page(engine, browser):
 
 
 def reload(page):
-    page.run("window.stale = true; location.reload()")
-    page.wait("!window.stale && document.readyState === 'complete' && me !== ''")
+    page.reload()
+    page.wait("me !== ''")
 
 
 def stored(engine):
@@ -101,6 +102,34 @@ def test_import_settings_end_with_their_file(engine, page, tmp_path, closes):
     assert stored(engine) == [1, 20, 45]
 
 
+def test_a_file_name_does_not_redirect_a_replacement(engine, page, tmp_path):
+    engine.sql("INSERT INTO d.t VALUES (1)")
+    (tmp_path / "t.csv").write_text("k\n20\n")
+    page.click("button", "Import file")
+    page.run("importFields.table.value = 'draft'; importFields.replace.value = 'true'")
+    page.select_file(tmp_path / "t.csv")
+    page.click("button", "Import")
+    page.shows("import-status", "Loaded")
+    assert stored(engine) == [1] and engine.sql("SELECT k FROM d.draft") == ((20,),)
+
+
+def test_rows_to_omit_end_with_their_sheet(engine, page, tmp_path):
+    def sheet(*numbers):
+        rows = "".join(f'<row r="{i}"><c r="A{i}"><v>{n}</v></c></row>' for i, n in enumerate(numbers, 2))
+        return f'<row r="1"><c r="A1" t="inlineStr"><is><t>k</t></is></c></row>{rows}'
+
+    (tmp_path / "t.xlsx").write_bytes(workbook(may=sheet(1, 5), june=sheet(20, 45)))
+    page.click("button", "Import file")
+    page.select_file(tmp_path / "t.xlsx")
+    page.run("importFields.omit.value = '2'")
+    page.click("#import button", "Preview")
+    page.wait("!importFields.sheet.disabled")
+    page.run("importFields.sheet.value = 'june'; importFields.sheet.dispatchEvent(new Event('change'))")
+    page.click("button", "Import")
+    page.shows("import-status", "Loaded")
+    assert stored(engine) == [20, 45]
+
+
 def test_preview_knows_the_existing_table(engine, page, tmp_path):
     (tmp_path / "a.csv").write_text("k\n20\n")
     page.click("button", "Import file")
@@ -115,6 +144,8 @@ def test_preview_knows_the_existing_table(engine, page, tmp_path):
     ("INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2); SELECT missing; COMMIT", "from statement 3 on were not stored", [1]),
     ("BEGIN; INSERT INTO t VALUES (1); COMMIT; SELECT missing", "the earlier ones have run", [1]),
     ("BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (2); CREATE TABLE t (k INT)", "the earlier ones have run", [1, 2]),
+    ("BEGIN; INSERT INTO t VALUES (1); GRANT SELECT ON d.t TO ann; SELECT missing", "Statement 3 is not transactional", []),
+    ("BEGIN; SHOW TABLES; SET @a = 1; GRANT SELECT ON d.t TO ann; INSERT INTO t VALUES (1)", "Statement 4 is not transactional", []),
     ("BEGIN; INSERT INTO t VALUES (1); COMMIT", "3 statements; OK in", [1]),
 ])
 def test_the_status_line_after_a_transaction(engine, page, script, words, rows):
@@ -131,6 +162,17 @@ def test_the_status_line_after_stop(engine, page):
     page.click("button", "Stop")
     page.shows("told", "Stopped. Statement 4 failed and its transaction was rolled back, so the writes from statement 3 on were not stored")
     assert stored(engine) == [1]
+
+
+def test_the_end_of_a_run_keeps_what_was_chosen_meanwhile(page):
+    page.ask("SET @old = 1", "OK")
+    page.ask(f"SET @new = 2; {ENDLESS}", "tasks done")
+    page.choose("db", "other")
+    page.click("button", "Reset")
+    page.click("button", "Stop")
+    page.shows("told", "Stopped")
+    page.ask("SELECT database(), @old, @new", "1 row")
+    assert page.texts("#rows td") == ["other", "NULL", "2"]
 
 
 def test_a_saved_query_is_not_overwritten_without_a_question(engine, page):
@@ -158,6 +200,8 @@ def test_user_variables_carry_over_and_other_state_ends_with_a_message(engine, p
     page.ask("CREATE TEMPORARY TABLE scratch (k INT); SET @long = repeat('x', 40000)", "OK")
     page.shows("warnings", "Ended with this run: temporary tables, @long")
     page.pictures("variables")
+    page.ask("SET TRANSACTION READ ONLY", "OK")
+    page.shows("warnings", "Ended with this run: SET TRANSACTION")
     page.click("button", "Reset")
     page.ask("SELECT @later", "1 row")
     assert page.text("rows") == "NULL"
@@ -170,6 +214,18 @@ def test_downloads_keep_binary_values(page, tmp_path):
     assert download(page, "Download CSV", tmp_path / "result.csv").read_text("utf-8-sig").splitlines() == ["b", "0xFF00C3", "0x", ""]
     path = download(page, "Download Parquet", tmp_path / "result.parquet")
     assert duckdb.execute("FROM read_parquet(?)", [str(path)]).fetchall() == [(b"\xff\x00\xc3",), (b"",), (None,)]
+
+
+def test_nan_and_infinity_can_be_shown_sorted_charted_and_downloaded(page, tmp_path):
+    query = "SELECT x * 1e308 * 10 - y * 1e308 * 10 AS v FROM (VALUES (1, 1), (1, 0), (0, 1), (0, 0)) v(x, y)"
+    page.ask(query.replace("1e308", "CAST('1e308' AS DOUBLE)"), "4 rows")
+    page.click("#columns button", "v")
+    assert page.texts("#rows td") == ["-Infinity", "0", "Infinity", "NaN"]
+    path = download(page, "Download Parquet", tmp_path / "result.parquet")
+    assert [str(v) for v, in duckdb.execute("FROM read_parquet(?)", [str(path)]).fetchall()] == ["-inf", "0.0", "inf", "nan"]
+    page.choose("view", "bars")
+    page.shows("chart", "NaN and infinity are left out")
+    page.choose("view", "table")
 
 
 def test_the_parquet_download_can_be_imported(engine, page, tmp_path):

@@ -100,6 +100,12 @@ class Browser:
     def open(self, url):
         self.call("Page.navigate", url=url)
 
+    def reload(self):
+        """Waits for the event, because a script that is evaluated during the navigation fails."""
+        self.send("Page.reload")
+        while (event := json.loads(self.socket.recv())).get("method") != "Page.loadEventFired":
+            self.on_event(event)
+
     def run(self, script):
         """The value of an expression in the page."""
         answer = self.call("Runtime.evaluate", expression=script, returnByValue=True)

@@ -106,14 +106,15 @@ function positionsOf(values, type, kind) {
 // Integers and decimals, which have one scale in a column, are added exactly. A sum of doubles has 15 reliable digits.
 function sumText(values, type) {
   if (values.length === 1) return String(values[0]);
-  if (/float|double/.test(type)) return String(Number(values.reduce((sum, value) => sum + Number(value), 0).toPrecision(15)));
+  if (isFloat(type)) return String(Number(values.reduce((sum, value) => sum + Number(value), 0).toPrecision(15)));
   const scale = String(values[0]).split(".")[1]?.length ?? 0, total = values.reduce((sum, value) => sum + BigInt(String(value).replace(".", "")), 0n);
   const digits = String(total < 0n ? -total : total).padStart(scale + 1, "0");
   return `${total < 0n ? "-" : ""}${scale ? `${digits.slice(0, -scale)}.${digits.slice(-scale)}` : digits}`;
 }
 
 function chartResult(kind) {
-  const { columns, types } = result, rows = result.lines.map(rowOf), axes = result.axes ??= guessAxes(rows, types);
+  const { columns, types } = result, all = result.lines.map(rowOf), isNonFinite = (value, i) => typeof value === "string" && isFloat(types[i]);
+  const rows = all.map((row) => row.map((value, i) => isNonFinite(value, i) ? null : value)), axes = result.axes ??= guessAxes(rows, types);
   for (const [axis, none] of [["x", "(row number)"], ["y", "(all numbers)"], ["by", "(none)"]]) {
     $(`chart-${axis}`).replaceChildren(new Option(none, -1), ...columns.flatMap((name, i) => axis !== "y" || isNumber(types[i]) ? new Option(clip(name), i) : []));
     $(`chart-${axis}`).value = axes[axis];
@@ -142,6 +143,7 @@ function chartResult(kind) {
   }));
   plot($("chart"), kind, series, (at) => labels.get(at), 300);
   if (summed) $("chart").append(note("Rows with the same X value are summed."));
+  if (all.some((row) => row.some(isNonFinite))) $("chart").append(note("NaN and infinity are left out, as NULL is."));
 }
 
 $("axes").addEventListener("change", ({ target }) => {

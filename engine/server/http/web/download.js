@@ -49,7 +49,7 @@ function parquetType(type) {
     return { physical: 7, length, converted: 5, precision, scale, plain };
   }
   if (/^(tiny|small|big)?int/.test(type)) return { physical: 2, plain: (v) => [littleEndian(v, 8)] };
-  if (/float|double/.test(type)) return { physical: 5, plain: (v) => [new Uint8Array(Float64Array.of(Number(v)).buffer)] };
+  if (isFloat(type)) return { physical: 5, plain: (v) => [new Uint8Array(Float64Array.of(Number(v)).buffer)] };
   if (type === "date") return { physical: 1, converted: 6, plain: (v) => [littleEndian(Date.parse(v) / 86400000, 4)] };
   if (type === "datetime") return { physical: 2, logical: local, plain: (v) => [littleEndian(micros(v), 8)] };
   if (type === "varbinary") return { physical: 6, plain: (v) => withLength(fromHex(v)) };

@@ -28,7 +28,7 @@ function showImport(text = "", [names, ...rows] = []) {
 
 // The settings belong to one file.
 function forgetFile() {
-  for (const field of [importFields.replace, ...$("import-options").querySelectorAll("[name]")]) field.value = "";
+  for (const field of [importFields.table, importFields.replace, ...$("import-options").querySelectorAll("[name]")]) field.value = "";
   offerSheets([]);
   hasFile = false;
 }
@@ -78,7 +78,13 @@ $("import-file").addEventListener("change", ({ target }) => {
   report("import-status", "Preview shows the first rows without loading them.");
   if (hasFile) forgetFile(); // Settings that were made before any file was chosen are meant for this one.
   hasFile = target.files.length > 0;
-  importFields.table.value = target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
+  importFields.table.value ||= target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
+});
+// Row numbers and accepted doubts belong to one sheet.
+importFields.sheet.addEventListener("change", () => {
+  for (const name of ["skip", "header", "totals", "omit", "accept"]) importFields[name].value = "";
+  showImport();
+  report("import-status", "The options for rows were reset for this sheet.");
 });
 $("import-open").addEventListener("click", () => {
   if (!me) return signIn();

@@ -13,6 +13,7 @@ function rowOf(line) {
 }
 
 const isNumber = (type) => /int|float|double|decimal/.test(type);
+const isFloat = (type) => /float|double/.test(type); // NaN and infinity arrive as strings.
 const quoted = (name) => `\`${name.replaceAll("`", "``")}\``;
 const literal = (text) => `'${text.replace(/['\\]/g, "$&$&")}'`;
 
@@ -46,13 +47,17 @@ const rowsOf = async (query) => (await sql(query)).lines.map(rowOf);
 
 const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;
 
+// Decimals are strings with a fixed scale. NaN sorts last, as NULL does.
+function sortKey(value, type) {
+  if (!isNumber(type) || typeof value !== "string") return value;
+  if (!isFloat(type)) return BigInt(value.replace(".", ""));
+  return value === "NaN" ? null : Number(value);
+}
+
 function sortBy(column) {
   const sign = result.sort?.column === column ? -result.sort.sign : 1, numeric = isNumber(result.types[column]);
   const order = numeric ? compare : new Intl.Collator().compare;
-  const keyed = result.lines.map((line) => {
-    const value = rowOf(line)[column]; // decimals are strings with a fixed scale
-    return [numeric && typeof value === "string" ? BigInt(value.replace(".", "")) : value, line];
-  });
+  const keyed = result.lines.map((line) => [sortKey(rowOf(line)[column], result.types[column]), line]);
   keyed.sort(([a], [b]) => a === null || b === null ? (a === null) - (b === null) : sign * order(a, b));
   Object.assign(result, { lines: keyed.map(([, line]) => line), sort: { column, sign } });
   showResult();
@@ -147,11 +152,18 @@ function failureText({ status, body, message }, { stopped }) {
   return `${status ? message : "The connection to the FE was lost"}. It is unknown which statements have run; check the data before you repeat a write.`;
 }
 
-function carryOver(session, failed) {
+// The values that a run has set, over the current ones. The run has dropped those that it was sent and did not return.
+function withChanges(current, sent, returned) {
+  const kept = Object.entries(current).filter(([name]) => Object.hasOwn(returned, name) || !Object.hasOwn(sent, name));
+  return Object.fromEntries([...kept, ...Object.entries(returned).filter(([name, value]) => value !== sent[name])]);
+}
+
+// Only the run's own changes apply, because the user can choose a database or reset the variables while it runs.
+function carryOver(sent, session, failed) {
   if (session.credentialsChanged)
     return forgetSession(`Your password was changed${failed ? ", but the script then failed" : ""}. Sign in with the new password.`);
-  setVariables(session.variables, session.userVariables ?? {});
-  useDatabase(session.database);
+  setVariables(withChanges(variables, sent.sessionVariables, session.variables), withChanges(userVariables, sent.userVariables, session.userVariables ?? {}));
+  if (session.database !== sent.database) useDatabase(session.database);
   showCatalog();
 }
 
@@ -164,18 +176,18 @@ async function runQuery(text = editor.getSelection() || editor.getValue(), setti
   clearMarks();
   setResults([]);
   announce("Running");
+  const sent = { database: $("db").value.trim(), userVariables, sessionVariables: { enable_profile: true, ...settings } };
   try {
-    const script = await runScript({ query: text, runId: run.id, database: $("db").value.trim(), userVariables,
-      sessionVariables: { enable_profile: true, ...settings } }, run.connection.signal);
+    const script = await runScript({ query: text, runId: run.id, ...sent }, run.connection.signal);
     setResults(script.results, script.session.discarded);
     report("told", `${run.stopped ? "Finished before it could be stopped: " : ""}${summary(script.results)} in ${span((performance.now() - run.from) / 1000)}`);
-    if (script.results.length > results.length) carryOver(script.session); // Queries alone change nothing.
+    if (script.results.length > results.length) carryOver(sent, script.session); // Queries alone change nothing.
   } catch (problem) {
     const { position, session } = problem.body ?? {};
     if (position && !run.stopped) markError(text, start, position);
     if (session && position?.statement !== 1) {
       setResults([], session.discarded);
-      carryOver(session, true);
+      carryOver(sent, session, true);
     }
     announce(failureText(problem, run), true);
   }
