@@ -80,6 +80,7 @@ struct http_reply {
 	int64_t content_length; /* -1 when absent */
 	int64_t sent_ms; /* when the whole body had left, monotonic; 0: not yet. Set while the call is under way */
 	char crc[64]; /* X-Roost-Crc, when the peer sent one */
+	bool resent; /* curl has sent the body_file again, so the peer may have applied it twice. */
 };
 #define HTTP_REPLY_INIT { .body = BUF_INIT(0), .retry_after_ms = -1, .content_length = -1 }
 void http_reply_free(struct http_reply *r); /* also for the cleanup attribute */

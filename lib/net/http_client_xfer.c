@@ -255,6 +255,7 @@ static int on_seek(void *arg, curl_off_t offset, int origin)
 	struct http_xfer *x = arg;
 	if (x->call.read_body)
 		return x->streaming ? CURL_SEEKFUNC_CANTSEEK : CURL_SEEKFUNC_OK;
+	x->reply->resent = true;
 	return lseek(x->body_fd, offset, origin) < 0 ? CURL_SEEKFUNC_CANTSEEK : CURL_SEEKFUNC_OK;
 }
 
@@ -472,6 +473,7 @@ int http_xfer_begin(struct http_xfer *x, CURL *easy, const struct http_tls_copy 
 	buf_reset(&reply->body);
 	reply->body.max = call->body_max ? call->body_max : BODY_MAX_DEFAULT;
 	reply->status = 0;
+	reply->resent = false;
 	forget_headers(reply);
 	const char *server_name = call->server_name ? call->server_name : tls->server_name;
 	set_common(x, https || server_name);

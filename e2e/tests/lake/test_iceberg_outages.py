@@ -85,6 +85,18 @@ def test_a_refusal_of_a_repeated_commit_proves_nothing(lake, t):
     assert snapshots(lake, t) == 3
 
 
+def test_a_refusal_after_a_closed_connection_proves_nothing(lake, t):
+    """curl itself repeats a request if a reused connection closes without an answer."""
+    def close(_):
+        refuse(lake, "/", (403, "AccessDenied"))
+        raise ConnectionResetError
+
+    lake.proxy.reset(lambda request: request.method == "PUT" and request.path.endswith(".metadata.json")
+                     and setattr(request, "body", close))
+    lake.refused(INSERT.format(f"proxied.d.{t}"), "it is not known whether")
+    assert snapshots(lake, t) == 3
+
+
 @pytest.mark.parametrize("form", [" VERSION AS OF 'main'", " FOR TIMESTAMP AS OF '2099-01-01'", "$files"])
 def test_a_query_replaces_cached_metadata_of_an_expired_snapshot(lake, t, form):
     lake.sql(f"DESC proxied.d.{t}")

@@ -161,6 +161,7 @@ static int copy_done(struct put *p, struct copy *c, const struct http_done *done
 {
 	int status = done->rc < 0 ? 0 : c->reply.status;
 	set_under_way(p, c, false);
+	s3_count(p->wait, S3_PUTS, c->reply.resent);
 	if (status == 200) {
 		for (enum s3_clock k = S3_SEND; p->wait->link && k < S3_CLOCKS; k++)
 			s3_link_learn(p->wait->link, k, c->late[k]);
@@ -168,7 +169,7 @@ static int copy_done(struct put *p, struct copy *c, const struct http_done *done
 		return *p->object.etag ? 0 : own_etag(p, err);
 	}
 	if (status == 412 && p->spec.only_new) {
-		int rc = p->sent > 1 ? taken(p, err) : S3_EXISTS;
+		int rc = p->sent > 1 || c->reply.resent ? taken(p, err) : S3_EXISTS;
 		return rc != 0 && p->under_way ? GO_ON : rc;
 	}
 	if (status == 400 && !p->md5 && strcasestr(buf_cstr(&c->reply.body), "MD5"))
