@@ -64,7 +64,7 @@ struct import_keys *import_keys_new(struct import *im)
 		if (!data_is(column, "3", "true"))
 			continue;
 		if (import_column_named(im, str_of(data_text(column, "0")), &key.at, NULL) != 0)
-			return NULL; /* the server makes the keys */
+			return NULL; /* The server generates the keys. */
 		vec_push(&k->columns, key);
 		const char *type = data_text(column, "1");
 		const bool is_integer =

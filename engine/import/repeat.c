@@ -3,7 +3,7 @@
 
 enum { FIRST_ROWS = 16, COLUMNS_MAX = 32, FIELD_MAX = 200 };
 
-/* The first rows are sampled, and then each whose number is a power of two. */
+/* Samples the first rows, and then each row whose number is a power of two. */
 void import_repeat_sample(struct import_rows *r)
 {
 	const int64_t n = ++r->converted;

@@ -51,7 +51,7 @@ int import_zip_parse(const struct import_input *in, const char *name, int64_t ma
 	int fd = fcntl(in->fd, F_DUPFD_CLOEXEC, 0);
 	if (fd < 0)
 		return err_errno(err, "could not open the workbook");
-	/* It takes the descriptor over only if it succeeds. */
+	/* libzip takes over the descriptor only if it succeeds. */
 	zip_t *archive = zip_fdopen(fd, 0, NULL);
 	if (!archive) {
 		fd_closep(&fd);

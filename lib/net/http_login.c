@@ -19,7 +19,7 @@ bool http_req_login(const struct http_req *r, char **ret_user, char **ret_passwo
 	return true;
 }
 
-/* Any site can point its own name at 127.0.0.1, and so use the browser of this user. A certificate rules that out. */
+/* Through DNS rebinding, any site can point its own name at 127.0.0.1, and so use this user's browser. A TLS certificate rules that out. */
 static bool may_be_rebound(const struct http_req *r)
 {
 	const char *host = http_req_header(r, "Host");

@@ -85,7 +85,7 @@ static bool ask_kernel(const struct end *peer, const struct end *self)
 	       is_own(reply.body.idiag_uid, reply.body.idiag_inode);
 }
 
-/* The end as /proc/net/tcp or /proc/net/tcp6 shows it. */
+/* Formats the endpoint as /proc/net/tcp or /proc/net/tcp6 shows it. */
 static char *text_of(const struct end *e, bool v6)
 {
 	const uint32_t *w = e->words;

@@ -3,7 +3,7 @@
 
 #include <stdbool.h>
 
-/* This HTTP header, or MySQL connection attribute, says that the socket's owner acts for someone else. A relay adds it unless its client is
+/* This HTTP header, or MySQL connection attribute, declares that the socket's owner acts for someone else. A relay adds it unless its client is
  * the owner. So does each connection to an address that a user has chosen, such as a catalog's. */
 #define HTTP_OTHER_USER "X-Roost-Other-User"
 

@@ -1,5 +1,5 @@
-/* A RoostBackendPool gives an autoscaler a scale subresource for the BEs. That of the cluster belongs to the CNs, and that of the
- * StatefulSet removes pods without a decommission. */
+/* A RoostBackendPool gives an autoscaler a scale subresource for the BEs. The cluster's own subresource scales the CNs, and the StatefulSet's
+ * removes pods without a decommission. */
 #include "operator/act/backend_pool.h"
 
 #include "lib/data/json.h"
@@ -11,7 +11,7 @@ static void report(struct act_pass *p, const json_t *pool, const json_t *oldest)
 	autofree char *selector = render_selector(data_text(pool, "spec.cluster"), MODEL_BE);
 	autofree char *duplicate =
 		xasprintf("the BEs follow RoostBackendPool %s", data_text(oldest, "metadata.name"));
-	/* Within its tolerance an HPA writes status.replicas back, so that repeats the requested count. */
+	/* Within its tolerance an HPA writes status.replicas back, so that field repeats the requested count. */
 	json_t *status = json_pack("{s:O*, s:s}", "replicas", data_get(pool, "spec.replicas"),
 	                           "selector", selector);
 	if (!data_get(p->cr, "spec.starRocksBeSpec"))
@@ -24,7 +24,7 @@ static void report(struct act_pass *p, const json_t *pool, const json_t *oldest)
 		act_backup_report(p, pool, status, true, "Applied", "");
 }
 
-/* The memory causes one more pass after the last pool is deleted. */
+/* Setting p->memory causes one more pass after the last pool is deleted. */
 void act_reconcile_backend_pools(struct act_pass *p)
 {
 	const json_t *pools = act_pass_list(p, &OBSERVE_BACKEND_POOL_KIND);

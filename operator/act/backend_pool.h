@@ -1,4 +1,4 @@
-/* RoostBackendPools. Thread: safe. */
+/* Reconciles RoostBackendPools. Thread: safe. */
 #pragma once
 
 #include "operator/act/run.h"

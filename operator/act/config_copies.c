@@ -21,7 +21,7 @@ static json_t *secret_copy(const struct kube_ref *ref, const json_t *owner, cons
 	                 "data", key, value);
 }
 
-/* A Secret of an earlier owner of that name is about to be deleted. */
+/* Reports a conflict if the Secret has an earlier owner of the same name, because it is about to be garbage-collected. */
 static int check_owner(struct worker *w, const struct kube_ref *ref, const json_t *owner,
                        struct err *err)
 {
@@ -66,7 +66,7 @@ int act_copy_secret(struct worker *w, struct record *rec, const struct kube_ref 
 }
 
 /* ---- unused copies ---- */
-/* Removes the copy that a pod, a set or a revision of a set names from the keys of unused. */
+/* Removes from `unused` the copy that a pod, or the pod template of a workload or revision, mounts. */
 static int strike(void *unused, json_t *user)
 {
 	static const char *const paths[] = { "spec", "spec.template.spec",
@@ -98,7 +98,7 @@ static json_t *candidates(const json_t *world)
 	return unused;
 }
 
-/* The watches may lag, so all users are read live. A template passes from a set to a revision to a pod, hence this order. */
+/* The watches may lag, so all users of copies are read live. A template passes from a StatefulSet to a revision to a pod, hence this order. */
 static int strike_live(struct worker *w, const char *ns, json_t *unused, struct err *err)
 {
 	static const struct kube_kind revision = { "apps/v1", "ControllerRevision",

@@ -1,5 +1,4 @@
-/* Root's connection to an FE: by the password that the Secret holds; where the FE still has the one before it, that
- * one opens, and the password is changed. */
+/* Connects to an FE as root with the Secret's password. If the FE still has an earlier password, it logs in with that one and changes it. */
 #include <errno.h>
 #include <pthread.h>
 #include <string.h>
@@ -13,7 +12,7 @@
 enum { PASSWORD_MAX = 4096, STATEMENT_MAX = 2 * PASSWORD_MAX + 64 };
 #define PREVIOUS_KEY "previous"
 
-/* ---- the password that last opened, and the one that the Secret last held, by the cluster's uid ---- */
+/* ---- by cluster UID: the password of the last login, and the Secret's last value ---- */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct map *known, *stored;
 
@@ -59,7 +58,7 @@ static int open_with(struct ask *a, const char *password, struct mysqlc **ret, s
 	return observe_open_as(a, "root", password, ret, err);
 }
 
-/* The statement holds the password: neither it nor the server's answer is told or logged. */
+/* The statement contains the password, so neither it nor the server's message is reported or logged. */
 static int set_password(struct ask *a, struct mysqlc *sql, const char *password, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(STATEMENT_MAX);

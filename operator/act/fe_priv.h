@@ -7,30 +7,29 @@
 #include "operator/act/fe.h"
 #include "operator/observe/ask.h"
 
-/* Opens the connection that statements go by: the operator's own user's where target.sql_user {name, secret} says
- * so, else root's (fe_password.c). */
+/* Connects as the operator's own user if target.sql_user {name, secret} is set, and otherwise as root (fe_password.c). */
 int act_open(struct ask *a, struct mysqlc **ret, struct err *err);
-/* root's; changes root's password to the one of target.root_secret. */
+/* Connects as root, and changes root's password to that of target.root_secret. */
 int act_open_root(struct ask *a, struct mysqlc **ret, struct err *err);
-/* As root only when target.root_secret holds another password than the one that opened last. */
+/* Connects as root only if the password in target.root_secret differs from that of the last login. */
 int act_rotate_root(struct ask *a, struct err *err);
-/* The operator's own user: made by root when the FE does not let it in (fe_user.c). */
+/* Connects as the operator's own user. Root creates that user if the FE rejects the login (fe_user.c). */
 int act_open_user(struct ask *a, const char *user, struct mysqlc **ret, struct err *err);
-/* A statement that it needs was refused: its rights are given anew at the next ask. */
+/* Records that a statement was rejected, so that the next poll grants the user's privileges again. */
 void act_user_doubt(struct ask *a);
-/* Of a cluster that is gone; a warehouse's going only makes it asked anew. */
+/* Forgets the user of a deleted cluster. For a deleted warehouse, this only causes another check. */
 void act_user_forget(const char *uid);
 
-/* Whether the result of SHOW DATABASES has one besides the system's (snapshots.c). */
+/* Returns whether the result of SHOW DATABASES has a database other than the system databases (snapshots.c). */
 bool act_lists_databases(const struct mysqlc_result *shown);
 
 /* Labels the backends of the answer with the zones of the Nodes in target.want.zones (fe_zones.c). */
 void act_label_zones(struct ask *a, struct mysqlc *sql);
 
-/* Marks of Roost's own FEs, for the intents that ask for it (fe_drain.c). */
+/* Marks the intents' CNs as draining on each of Roost's own FEs (fe_drain.c). */
 void act_drain(struct ask *a, struct http_client *http, const json_t *intents);
 
-/* Sends the intent's statement if it is still right; why it was refused goes into the answer. */
+/* Sends the intent's statement if it is still valid. The answer records the reason for a rejection. */
 void act_carry_out(struct ask *a, struct mysqlc *sql, const json_t *intent);
 /* Sends DROP WAREHOUSE only while the live CR is being deleted. */
 void act_drop_warehouse(struct ask *a, struct mysqlc *sql, const json_t *intent);

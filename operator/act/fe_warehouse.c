@@ -8,7 +8,7 @@
 
 enum { STATEMENT_MAX = 256 };
 
-/* The live read: the CR is being deleted, and is the one that was meant. */
+/* Reads the CR live, and returns whether it has the expected UID and is being deleted. */
 static bool leaving(struct kube_client *kube, const json_t *target)
 {
 	struct kube_ref ref = { &KUBE_WAREHOUSE, data_get_str(target, "warehouse.ns"),
@@ -37,7 +37,7 @@ void act_drop_warehouse(struct ask *a, struct mysqlc *sql, const json_t *intent)
 	if (!sql_name(name) || !leaving(a->kube, a->target) ||
 	    !a->config->may_write(a->config->arg))
 		return;
-	/* One that never came to be is gone as well. */
+	/* The warehouse may never have been created. */
 	(void)buf_addf(&text, "DROP WAREHOUSE IF EXISTS `%s`", name);
 	int rc = mysqlc_query(sql, text.p, a->by, &result, &err);
 	observe_metric_add(OBSERVE_SQL_STATEMENTS, 1);

@@ -1,4 +1,4 @@
-/* What the planner needs of a role's configuration file beyond world.conf, as when the file comes from a Secret. */
+/* Observes the parts of a role's configuration file that the planner needs beyond world.conf, as when the file comes from a Secret. */
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 #include "operator/act/run_priv.h"

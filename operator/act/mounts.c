@@ -1,5 +1,5 @@
-/* What the pods of a role mount besides their conf file, as one digest: ConfigMaps by the watch, Secrets by
- * reading them now and then (they are not watched). Nothing of a Secret but digests is kept. */
+/* Computes one digest of the files that a role's pods mount besides their configuration file. ConfigMaps are watched, and Secrets are polled. Only
+ * digests of a Secret are stored. */
 #include <errno.h>
 #include <string.h>
 
@@ -39,7 +39,7 @@ static json_t *digest_of(const json_t *value)
 	return json_string(digest);
 }
 
-/* A Secret that cannot be read now counts as it did before. */
+/* A Secret that cannot be read keeps its previous digests. */
 static const json_t *digests_of(struct worker *w, struct record *rec, const char *ns,
                                 const char *name, bool again)
 {
@@ -59,7 +59,7 @@ static const json_t *digests_of(struct worker *w, struct record *rec, const char
 	return json_object_get(rec->mounts, name);
 }
 
-/* The digest of a Secret without the files that an FE with this configuration reloads. */
+/* Returns the digest of a Secret without the files that an FE with this configuration reloads. */
 static json_t *lasting_digest(struct str fe_conf, const json_t *mount, const json_t *digests)
 {
 	json_t *keys = json_object_get(digests, "keys"), *value;

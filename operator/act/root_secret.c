@@ -8,7 +8,8 @@
 #include "operator/act/run_priv.h"
 #include "operator/render/catalog_key.h"
 
-/* 1 or 0. What may not be read counts as missing, so that the refused write names the missing right. */
+/* Returns 1 if the object exists, 0 if not, and -1 after an error. A forbidden object counts as missing, so that the rejected write names the
+ * missing permission. */
 static int find(struct worker *w, const struct kube_ref *ref, json_t **ret, struct err *err)
 {
 	int rc = kube_get(w->kube, ref, ret, err);
@@ -39,7 +40,8 @@ static int has_claim(struct worker *w, const struct model_cluster *m, const char
 	               : 0;
 }
 
-/* Claims without the catalog's key were provisioned in advance, and the key alone outlives deleted claims. */
+/* Returns 1 if an earlier cluster has left its catalog. PVCs without the catalog's key were provisioned in advance, and the key alone outlives
+ * deleted PVCs. */
 static int is_retained(struct worker *w, const struct model_cluster *m, struct err *err)
 {
 	autofree char *key = render_catalog_key_name(m);
@@ -92,7 +94,7 @@ void act_new_password(char out[ACT_PASSWORD_SIZE])
 	fd_random_hex(out + strlen(prefix), (ACT_PASSWORD_SIZE - sizeof(prefix)) / 2);
 }
 
-/* The Secret's resourceVersion keeps a value that has appeared meanwhile. */
+/* The Secret's resourceVersion protects a value that was set meanwhile. */
 static int fill(struct worker *w, const struct kube_ref *ref, const char *key, json_t *values,
                 struct err *err)
 {
@@ -104,7 +106,7 @@ static int fill(struct worker *w, const struct kube_ref *ref, const char *key, j
 	return kube_replace(w->kube, ref, secret, NULL, err);
 }
 
-/* Free it with mem_free_secret(). */
+/* The caller frees the result with mem_free_secret(). */
 static char *password_of(const json_t *write)
 {
 	const char *uid = data_get_str(write, "restores");

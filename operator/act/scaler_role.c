@@ -1,5 +1,5 @@
-/* The scaler's rights on one cluster or warehouse: a Role that names each object, and its binding. The scaler's own
- * ClusterRole only reads the custom resources. Roles are not watched, so they are applied again from time to time. */
+/* The scaler's permissions on one cluster or warehouse: a Role that names each object, and its binding. The scaler's own ClusterRole only reads
+ * the custom resources. Roles are not watched, so they are applied again periodically. */
 #include <string.h>
 
 #include "lib/base/log.h"
@@ -41,7 +41,7 @@ static json_t *secrets_of(const struct model_cluster *m)
 	return names;
 }
 
-/* Takes names and verbs. A rule without names would cover every object. */
+/* `names` and `verbs` are stolen. A rule without names is omitted, because it would cover every object. */
 static void add_rule(json_t *rules, const char *group, const char *resource, json_t *names,
                      json_t *verbs)
 {

@@ -13,19 +13,20 @@ int act_sql_open(struct kube_client *kube, const json_t *target, const struct ac
 void act_sql_close(struct act_sql *s);
 DEFINE_CLEANUP(struct act_sql, act_sql_close)
 
-bool act_sql_is_empty(const struct act_sql *s); /* it had no database when it was opened */
+/* The cluster had no database when the session was opened. */
+bool act_sql_is_empty(const struct act_sql *s);
 
 struct act_sql_result {
-	const char *reason; /* of a failure, for a condition; NULL: none */
+	const char *reason; /* The condition's reason after a failure, or NULL. */
 	struct err err;
-	json_t *status; /* the caller's; receives fields of the resource's status */
+	json_t *status; /* The caller's object, which receives fields of the resource's status. */
 };
 
-/* Each takes a resource of one of the three kinds. */
+/* Each of these functions takes a RoostDatabase, RoostRole or RoostUser. */
 void act_sql_create(struct act_sql *s, const json_t *resource, struct act_sql_result *result);
 /* Revokes first, and continues after a refused statement. The result keeps its first failure. */
 void act_sql_grant(struct act_sql *s, const json_t *resource, struct act_sql_result *result);
-/* For a RoostUser whose grants are SQL, such as "SELECT ON shop.*": creates it if it is missing, and revokes nothing. */
+/* Creates a missing RoostUser whose grants are SQL, such as "SELECT ON shop.*". It revokes nothing. */
 void act_sql_add_user(struct act_sql *s, const json_t *user, struct act_sql_result *result);
 /* Locks a user, or revokes the privileges and roles of a role. */
 void act_sql_end_access(struct act_sql *s, const json_t *resource, struct act_sql_result *result);

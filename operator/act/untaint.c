@@ -35,7 +35,7 @@ static void look(struct act_untaint *u, struct kube_client *kube)
 		                  json_object_get(node, "taints"));
 		if (!u->config.may_write(u->config.arg))
 			return;
-		/* One that changed meanwhile is seen again in the next look. */
+		/* A Node that has changed meanwhile is retried in the next period. */
 		int rc = kube_merge_patch(kube, &ref, patch, NULL, &err);
 		observe_count(rc == 0 ? OBSERVE_WRITES : OBSERVE_REFUSED, "taints", KUBE_NODE.kind);
 		if (rc == 0)

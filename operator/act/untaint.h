@@ -16,6 +16,6 @@ struct act_untaint_config {
 };
 int act_untaint_start(const struct act_untaint_config *config, struct act_untaint **ret,
                       struct err *err);
-void act_untaint_free(struct act_untaint *u); /* waits for its thread */
+void act_untaint_free(struct act_untaint *u); /* Waits for the thread to end. */
 
 #endif

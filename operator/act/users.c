@@ -1,6 +1,6 @@
-/* The users of a cluster's annotation roost.io/users, which is the chart's cluster.users. Each entry is applied once, so that an
- * administrator's later DROP USER or REVOKE stays. They are no RoostUsers, because the earlier operator, which still runs during
- * `helm upgrade`, would revoke their other grants. */
+/* The users of a cluster's annotation roost.io/users, which is the chart's cluster.users. Each entry is applied once, so that an administrator's
+ * later DROP USER or REVOKE stays. They are not RoostUsers, because the earlier operator, which still runs during `helm upgrade`, would revoke
+ * their other grants. */
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 #include "operator/act/resources_priv.h"
@@ -12,7 +12,7 @@ enum { RETRY_MS = 10000 };
 struct session {
 	struct act_pass *pass;
 	struct act_fe_config config;
-	struct act_sql *sql; /* NULL once opened: `unavailable` is the reason */
+	struct act_sql *sql; /* If it is NULL although `opened`, `unavailable` has the reason. */
 	struct err unavailable;
 	bool opened;
 };
@@ -27,7 +27,7 @@ static bool is_entry(const json_t *entry)
 	       data_get_str(entry, "passwordSecret.key");
 }
 
-/* NULL if the annotation is invalid. */
+/* Returns NULL if the annotation is invalid. */
 static json_t *entries_of(const json_t *cr)
 {
 	const char *text = data_get_str(cr, ACT_USERS);
@@ -75,7 +75,7 @@ static json_t *add_user(struct session *s, json_t *entry)
 	return failure(name, result.reason, result.err.msg);
 }
 
-/* users: NULL removes the field. */
+/* Writes status.users, or removes it if `users` is NULL. */
 static void report(struct act_pass *p, json_t *users)
 {
 	const json_t *before = data_get(p->cr, "status.users");

@@ -17,7 +17,7 @@ const char *model_data_key(enum model_role role)
 	return role == MODEL_FE ? "meta_dir" : "storage_root_path";
 }
 
-/* NULL if only the running pod knows the value. */
+/* Returns NULL if only the running pod knows the value. */
 static char *variable(const struct model_part *p, enum model_role role, struct str name)
 {
 	const char *value = NULL;
@@ -69,7 +69,7 @@ json_t *model_data_paths(const struct model_part *p, enum model_role role, struc
 	return paths;
 }
 
-/* "/a/b/" for "/a//./c/../b". */
+/* Normalizes a path: "/a//./c/../b" becomes "/a/b/". */
 static char *normal_form(const char *path)
 {
 	char *out = xmalloc(strlen(path) + 3);

@@ -4,12 +4,13 @@
 
 #include "operator/model/cluster.h"
 
-/* A new array of the paths in meta_dir or storage_root_path of conf, or of the image's default. Variables are replaced if the
- * manifest gives their value. */
+/* Returns a new array of the paths in meta_dir or storage_root_path of conf, or of the image's default. Variables are replaced if the manifest
+ * gives their value. */
 json_t *model_data_paths(const struct model_part *p, enum model_role role, struct str conf);
-char *model_default_data_path(const struct model_part *p, enum model_role role); /* malloc'd */
+/* The caller frees the result. */
+char *model_default_data_path(const struct model_part *p, enum model_role role);
 
-const char *model_data_key(enum model_role role); /* meta_dir or storage_root_path */
+const char *model_data_key(enum model_role role); /* Returns "meta_dir" or "storage_root_path". */
 
 /* A key of a ConfigMap or a Secret. The strings belong to the cluster's resource. */
 struct model_file {
@@ -21,16 +22,16 @@ struct model_file {
  * which must stay as it is because pod templates depend on it. */
 bool model_mounted_conf(const struct model_part *p, enum model_role role, struct model_file *ret);
 
-/* The same, or else conf_map. */
+/* Like model_mounted_conf(), but falls back to conf_map. */
 bool model_conf_file(const struct model_part *p, enum model_role role, struct model_file *ret);
 bool model_is_conf_map(const struct model_part *p, const struct model_file *file);
 
 /* The keys of fe.conf whose files Roost's FE reads again while it runs; NULL ends the list. */
 extern const char *const MODEL_RELOADED_KEYS[];
-/* Whether this key of an entry of secrets is such a file. */
+/* Returns whether this key of an entry of `secrets` is such a file. */
 bool model_is_reloaded(struct str conf, const json_t *mount, const char *key);
 
-/* The length of directory's normal form if it is path or a parent of it; otherwise, and for a relative path, -1. */
+/* Returns the length of the normalized directory if it is `path` or a parent of it. Returns -1 otherwise, and for a relative path. */
 int model_path_depth(const char *directory, const char *path);
 
 #endif

@@ -7,7 +7,8 @@
 #include "lib/kube/login.h"
 #include "operator/observe/ask.h"
 
-enum { SECRET_MAX = 1024 * 1024 }; /* of Kubernetes; a CA bundle is longer than a password */
+/* This is Kubernetes' limit. A CA bundle is longer than a password. */
+enum { SECRET_MAX = 1024 * 1024 };
 
 json_t *observe_read_secret(struct ask *a, const char *name, struct err *err)
 {
@@ -61,7 +62,7 @@ int observe_open_as(struct ask *a, const char *user, const char *password, struc
 		                          .user = user,
 		                          .password = password,
 		                          .tls_ca = ca };
-	/* Read each time: a new CA counts from the next connection on. Never in the clear instead. */
+	/* The CA is read for each connection, so that a new one applies at once. There is no fallback to clear text. */
 	int rc = 0;
 	if (ca_secret && !secret)
 		rc = err_set(err, -EKEYREJECTED, "spec.tls: Secret %s cannot be read: %s",

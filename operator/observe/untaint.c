@@ -4,7 +4,8 @@
 #include "lib/data/json.h"
 
 struct seen {
-	int64_t ready_ms, used_ms; /* first seen ready, last seen with a pod; monotonic */
+	/* The monotonic times when the Node was first seen ready, and last seen with a pod. */
+	int64_t ready_ms, used_ms;
 	bool there;
 };
 

@@ -6,11 +6,12 @@
 #include "operator/observe/nodes.h"
 
 enum {
-	OBSERVE_EMPTY_MS = 30000,  /* ready, and without a pod of ours for so long */
-	OBSERVE_START_MS = 900000, /* ready for so long, whatever is there */
+	/* The limit for a ready Node without one of the operator's pods. */
+	OBSERVE_EMPTY_MS = 30000,
+	OBSERVE_START_MS = 900000, /* The limit for any ready Node. */
 };
 
-/* Of observe_nodes_starting(), those whose time is over. since: map_new(free), what is remembered from look to look. */
+/* Returns the Nodes of observe_nodes_starting() that have exceeded a limit. `since`, a map_new(free), holds the state between calls. */
 json_t *observe_untaint_due(struct map *since, const json_t *starting, struct observe_store *store,
                             int64_t now_ms);
 

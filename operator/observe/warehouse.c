@@ -7,7 +7,7 @@
 
 enum { FEATURE_MS = 1000 };
 
-/* Whether the FE's list of features names multi-warehouse: 0 or 1; -EPROTO: no such list. */
+/* Returns 1 if the FE's features include multi-warehouse, 0 if not, and -EPROTO if the body is not JSON. */
 static int is_offered(struct str body)
 {
 	_cleanup_json_ json_t *reply = NULL;

@@ -17,7 +17,7 @@ struct serve_document {
 	const struct policy_decision *decision;
 	const struct serve_change *change;
 	const struct source_snapshot *snap;
-	const char *forecast_error; /* may be NULL */
+	const char *forecast_error; /* It may be NULL. */
 	int64_t epoch, age_ms;
 };
 void serve_document_write(const struct serve_document *p, struct buf *out);

@@ -13,7 +13,8 @@ bool lake_is_maintained(const struct lake_table *t);
 struct lake_compaction_options {
 	int64_t small_bytes, batch_bytes; /* 0 means the default. */
 	bool rewrites_all;
-	bool is_background; /* It waits for several files, and spares a large file with few deletes. */
+	/* A background run waits for several files, and skips a large file with few deletes. */
+	bool is_background;
 };
 struct lake_compaction_totals {
 	int64_t rewritten, added, deletes; /* The numbers of files. */

@@ -7,7 +7,7 @@
 
 enum { SMALL_BYTES = 256 << 20, BATCH_FILES = 10 * 1000 };
 #define BATCH_BYTES ((int64_t)4 << 30)
-/* In the background, a partition needs so many data and delete files. A file with fewer deletes than these limits must be at most
+/* In the background, a partition needs BACKGROUND_FILES data and delete files. A file with fewer deletes than these limits must be at most
  * SIZE_RATIO times as large as the smaller ones together, so that each row is rewritten only a few times. */
 enum { BACKGROUND_FILES = 5, MANY_DELETES = 20, DELETED_SHARE = 10, SIZE_RATIO = 4 };
 
@@ -16,7 +16,8 @@ struct lake_compaction {
 	struct lake_compaction_totals totals;
 	json_t *scopes;  /* The set of partitions to compact, or NULL for all. */
 	json_t *written; /* The paths that earlier batches have added. */
-	int64_t horizon; /* Files with a higher sequence number are left; -1 before the first batch. */
+	/* Files with a higher sequence number are skipped. It is -1 before the first batch. */
+	int64_t horizon;
 	struct batch {
 		json_t *paths;
 		json_t *read; /* The result of describe_inputs(). */

@@ -5,7 +5,7 @@
 #include "engine/catalog/lake/iceberg_deletes.h"
 #include "lib/base/map.h"
 
-/* No sum of so many rows overflows. */
+/* This limit keeps sums of row counts from overflowing. */
 #define ROWS_MAX ((int64_t)1 << 36)
 
 bool lake_live_is_in(const json_t *paths, const struct lake_live_file *file)

@@ -36,7 +36,7 @@ static bool is_version(struct str path)
 	return str_ends(path, ".metadata.json") || str_ends(path, ".metadata.json.gz");
 }
 
-/* Without a metastore, these names are the lock of a commit. A stale writer could take a deleted one again. */
+/* Without a metastore, creating these names is the lock of a commit. A stale writer could create a deleted one again. */
 static bool is_lock(const struct lake_table *t, const char *path)
 {
 	const char *name = strrchr(path, '/') + 1;
@@ -46,7 +46,7 @@ static bool is_lock(const struct lake_table *t, const char *path)
 	        lake_path_is_inside(path, directory));
 }
 
-/* Other directories in the location may be anybody's. */
+/* Other directories in the location may belong to other applications. */
 static bool is_searched(const struct search *s, const char *path)
 {
 	autofree char *data = metastore_join(s->t->location, "data"),
@@ -116,7 +116,7 @@ static int spare_snapshots(struct search *s, const json_t *metadata, bool may_be
 	return lake_visit_files(s->t, metadata, unread, &visitor);
 }
 
-/* *table gets the TABLE as it is now. */
+/* Spares the files that the table needs now, and stores its current TABLE in *table. */
 static int spare_current(struct search *s, json_t **table)
 {
 	struct lake_table now;

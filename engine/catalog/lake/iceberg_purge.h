@@ -1,4 +1,5 @@
-/* What expiry and orphan file removal share: the files that snapshots reach, and their deletion. Thread: the statement's. */
+/* The shared parts of snapshot expiry and orphan file removal: finding the files that snapshots reach, and deleting files. Thread: the
+ * statement's. */
 #pragma once
 
 #include "engine/catalog/lake/lake.h"
@@ -23,5 +24,5 @@ struct lake_visitor {
 /* Visits the metadata's statistics files, and the snapshots' manifest lists, manifests, data files and delete files. */
 int lake_visit_files(const struct lake_table *t, const json_t *metadata, const json_t *snapshots,
                      const struct lake_visitor *visitor);
-/* Deletes those in a set of canonical paths that are in the table's locations. Adds their number to *ret_files. */
+/* Deletes the files of `garbage`, a set of canonical paths, that are in the table's locations. Adds their number to *ret_files. */
 int lake_delete_own(const struct lake_table *t, json_t *garbage, size_t *ret_files);

@@ -83,7 +83,7 @@ static bool is_applied(const struct move *m, const json_t *base, const json_t *m
 		     *ref = json_object_get(json_object_get(metadata, "refs"), m->name);
 	if (!is_main(m))
 		return m->to ? json_equal(ref, m->to) : !ref;
-	/* An expiry may have removed `last`, so the time also tells the earlier entries. */
+	/* An expiry may have removed `last`, so earlier entries are also recognized by their time. */
 	for (size_t i = json_array_size(log); i--;) {
 		const json_t *entry = json_array_get(log, i);
 		if (json_equal(entry, last))
@@ -163,7 +163,7 @@ static int check_no_branch(const struct move *m, const struct lake_table *now, c
 	               : 0;
 }
 
-/* The next expiry would remove such a tag, and the snapshot that it was meant to keep. */
+/* Rejects a tag that the next expiry would remove, together with the snapshot that it was meant to keep. */
 static int check_retention(const struct move *m, const struct lake_table *now)
 {
 	const int64_t time = clock_real_ms(),

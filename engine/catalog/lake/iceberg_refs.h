@@ -8,7 +8,8 @@
 struct lake_tag {
 	const char *name;
 	int64_t snapshot; /* 0 means the snapshot that is open. */
-	int64_t retain_ms; /* It counts from the snapshot's time. 0 leaves it to the table's properties. */
+	/* The retention counts from the snapshot's time. With 0, the table's properties apply. */
+	int64_t retain_ms;
 	bool replace, if_not_exists;
 };
 int lake_create_tag(struct lake_table *t, const struct lake_tag *tag);

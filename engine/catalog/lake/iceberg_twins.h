@@ -8,7 +8,7 @@
 
 enum { LAKE_TWIN_SEARCH_MAX = 1000 };
 
-/* Returns -EINVAL, and names the other table, if there is one. */
+/* Fails with -EINVAL, and names the other table, if the table is registered twice. */
 int lake_check_no_twin(const struct lake_table *t);
 /* Does the same, and also fails if any other table is in the table's location. */
 int lake_check_alone(const struct lake_table *t);

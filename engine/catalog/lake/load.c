@@ -44,7 +44,7 @@ void lake_forget(struct lake *l, int64_t id)
 	lake_keep(l, key, NULL);
 }
 
-/* A write needs keys that last, so lent ones are requested again. */
+/* A write needs credentials that last, so vended ones are requested again. */
 void lake_forget_unless_confirmed(struct lake *l, const struct metastore *m, int64_t id)
 {
 	autofree char *key = key_of(id);
@@ -85,7 +85,7 @@ static int load_metadata(const struct lake_table *t, json_t *table)
 		lake_take_written(t, table);
 	if (lake_iceberg_load(m, table) == 0)
 		return 0;
-	/* The table itself is there. */
+	/* A missing metadata file must not be reported as a missing table. */
 	return m->err->code = m->err->code == -ENOENT ? -ESTALE : m->err->code;
 }
 
@@ -111,14 +111,14 @@ static bool has_same_file(const struct lake_item *old, json_t *table)
 	return json_equal(whole, old->json);
 }
 
-/* Lent keys and the catalog's settings are still read once in LAKE_FRESH_S. */
+/* Vended credentials and the catalog's settings are still read every LAKE_FRESH_S. */
 static bool may_probe(const struct metastore *m, const struct lake_item *old)
 {
 	return m->kind->probe && json_object_get(old->json, "metadata") && lake_fresh_ms(m) &&
 	       (clock_mono_ms() - old->loaded_ms) / 1000 < LAKE_FRESH_S && !lake_interval_ms(m);
 }
 
-/* A folder catalog needs three requests to find a version, but one to confirm it. Returns 0 or METASTORE_CHANGED. */
+/* A file-system catalog needs three requests to find a version, but one to confirm it. Returns 0 or METASTORE_CHANGED. */
 static int confirm_file(const struct lake_table *t)
 {
 	return t->item && *data_text(t->item->json, "metadata_etag") && may_probe(t->m, t->item)
@@ -172,7 +172,7 @@ static bool differs_only_in_keys(const struct metastore *m, const json_t *old, j
 	return json_equal(whole, old);
 }
 
-/* The files of a Hive table change without its record, so a request for the record says nothing about them. */
+/* The files of a Hive table change without its record, so an unchanged record proves nothing about them. */
 static bool has_commits(const json_t *table)
 {
 	return json_object_get(table, "metadata") || data_get_bool(table, "view", false);
@@ -221,7 +221,7 @@ static int take_table(struct lake_table *t, json_t *table, struct lake_item *old
 	if (rc < 0)
 		return lake_explain_denial(t->m, table, rc);
 	if (old && (same_file || is_unchanged(t->m, old->json, table))) {
-		old->users++; /* its version stays, and so do plans and results */
+		old->users++; /* The version stays, and so do cached plans and results. */
 		t->item = old;
 	} else {
 		t->item = lake_item_new(json_incref(table));
@@ -298,11 +298,11 @@ static int load(struct lake_table *t, const struct lake_name *name, const char *
 		return rc;
 	t->item->changed = name->changed;
 	if (old && t->item == old) {
-		old->refreshing = false; /* a failed refresh leaves it set */
+		old->refreshing = false; /* A failed refresh leaves the flag set. */
 		return 0;
 	}
 	lake_keep(t->lake, key, t->item);
-	/* Within an interval, it could outlast a commit that this FE made during the request. */
+	/* With a refresh interval, the entry could hide a commit that this FE made during the request. */
 	if (lake_removals(t->lake) != removals && t->item->until_ms > t->item->made_ms)
 		lake_forget(t->lake, lake_id(name));
 	return 0;

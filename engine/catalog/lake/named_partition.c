@@ -2,7 +2,7 @@
 
 #include "engine/catalog/lake/lake_priv.h"
 
-/* Returns a new string, or NULL if the text is no value of the type. */
+/* Returns the value's spelling in manifests as a new string, or NULL if the text is invalid for the type. */
 static json_t *spelled(struct types_type type, const char *text)
 {
 	_cleanup_buf_ struct buf out = BUF_INIT(AVRO_BYTES_MAX);

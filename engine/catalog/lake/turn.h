@@ -1,12 +1,12 @@
-/* Statements of one FE take turns where a race would make one of them repeat or lose its work. The catalog's commit still decides, so a
- * statement may also go on without its turn. Thread: the statement's. */
+/* An advisory lock, or turn, for statements of one FE whose race would make one of them repeat or lose its work. The catalog's commit still
+ * decides, so a statement may also go on without its turn. Thread: the statement's. */
 #pragma once
 
 #include "engine/catalog/lake/lake.h"
 
 struct lake_turn {
 	struct lake *lake;
-	char *key; /* The turn owns it. */
+	char *key; /* The turn owns this string. */
 	bool held;
 };
 /* Waits until the turn is held, or the wait ends. */

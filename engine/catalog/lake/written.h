@@ -15,7 +15,7 @@ void lake_encoded_release(struct lake_encoded *e);
 
 /* `staged` is the metastore's record of the committed file. */
 void lake_keep_written(const struct lake_table *t, const struct lake_encoded *e, json_t *staged);
-/* Gives a TABLE its metadata, if it names the kept file. */
+/* Gives a TABLE its metadata, if it names the cached file. */
 void lake_take_written(const struct lake_table *t, json_t *table);
 /* manifest.c: caches a manifest or a manifest list that has just been written. */
 int lake_keep_manifest(const struct lake_table *t, const char *path, struct str file, bool is_list);

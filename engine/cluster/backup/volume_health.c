@@ -21,9 +21,9 @@ enum {
 };
 
 struct slot {
-	char *name; /* NULL: the slot is free */
+	char *name; /* The volume's name, or NULL if the slot is free. */
 	bool probing;
-	int64_t began_ms, ended_ms; /* monotonic; 0: never */
+	int64_t began_ms, ended_ms; /* The last probe's monotonic times, or 0. */
 	struct s3_probe result;
 	struct backup_bucket bucket; /* It is open while `probing`. */
 };
@@ -56,7 +56,7 @@ static bool is_recent(int64_t at_ms, int64_t within_ms)
 	return at_ms && clock_mono_ms() - at_ms < within_ms;
 }
 
-/* With the lock. Returns NULL if all slots are in use. */
+/* The caller holds the lock. Returns NULL if all slots are in use. */
 static struct slot *slot_of(const char *name)
 {
 	struct slot *idle = NULL;
@@ -73,7 +73,7 @@ static struct slot *slot_of(const char *name)
 	return idle;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void start_probe(struct slot *slot, const struct backup_place *place)
 {
 	slot->began_ms = clock_mono_ms();

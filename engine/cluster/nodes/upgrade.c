@@ -100,7 +100,7 @@ static int try_min_level(const struct cluster_config *config, struct err *err)
 {
 	struct meta *m = config->meta;
 	struct err transient = ERR_INIT;
-	/* An FE that was down may only have missed the rise. */
+	/* An FE that was down may only have missed the level's increase. */
 	if (meta_catch_up(m, deadline_in(CATCH_UP_MS), &transient) != 0 ||
 	    meta_level(m) >= FEATURE_LEVEL_MIN)
 		return 0;

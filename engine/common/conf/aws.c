@@ -128,7 +128,7 @@ char *conf_aws_endpoint(const char *service, const char *region)
 	while (!str_starts(str_of(region), partitions[i].prefix))
 		i++;
 	if (strcmp(service, "sts") == 0 && str_starts(str_of(region), "us-gov-"))
-		fips = false; /* its only endpoint there is validated */
+		fips = false; /* GovCloud's only STS endpoint is already FIPS-validated. */
 	return xasprintf("https://%s%s%s.%s.%s", service, fips ? "-fips" : "",
 	                 dual && s3 ? ".dualstack" : "", region,
 	                 dual && !s3 ? partitions[i].dual_stack : partitions[i].suffix);

@@ -7,7 +7,7 @@ enum s3_access { S3_ACCESSIBLE, S3_REFUSED, S3_UNREACHABLE };
 
 struct s3_probe {
 	enum s3_access access;
-	/* This has no free text of a server, which could repeat a credential or differ with each request. */
+	/* The cause omits the server's free text, which could repeat a credential or differ with each request. */
 	char cause[96];
 };
 

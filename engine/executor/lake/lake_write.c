@@ -58,7 +58,7 @@ static char *column(const json_t *lake, const json_t *field)
 	return xasprintf("CASE WHEN %s IS NULL THEN %s ELSE %s END", copy, value, unchanged);
 }
 
-/* A condition that is true if a required field, element or value inside `from` is NULL; NULL if there is none. */
+/* Returns a condition that is true if a required field, element or value inside `from` is NULL. Returns NULL if nothing is required. */
 static char *lacks_required(const json_t *field, const char *from, int depth)
 {
 	_cleanup_buf_ struct buf any = BUF_INIT(DUCK_SQL_MAX);
@@ -164,7 +164,7 @@ int duck_lake_bounds(struct duck_session *s, json_t *object, struct err *err)
 	                   "parquet_metadata(?) GROUP BY 1)",
 	                   data_text(object, "path"), &text, err);
 	if (rc == 0 &&
-	    data_json_parse(str_of(text), &bounds, NULL) < 0) /* a text with a zero byte */
+	    data_json_parse(str_of(text), &bounds, NULL) < 0) /* A string bound has a zero byte. */
 		bounds = json_object();
 	json_object_set_new(object, "bounds", bounds);
 	return rc;
@@ -216,7 +216,7 @@ static char *partition_of(const struct duck_keys *k, const struct datum_transfor
 	return data_json_text(values);
 }
 
-/* (JSON of [[transform, type]…], value…) */
+/* The arguments are the JSON text of [[transform, type]…], and then the values. */
 static void find_partitions(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
 {
 	_cleanup_(duck_keys_release) struct duck_keys k;

@@ -13,7 +13,7 @@
 enum { SHORT_BYTES = 12 };
 
 struct dialect {
-	json_t *options; /* It owns the strings, and lists the names of the columns. */
+	json_t *options; /* The options own the strings below, and list the column names. */
 	struct str separator, delimiter, quote, escape;
 	struct str marks[3];         /* The escape precedes these in a value. Some may be empty. */
 	bool special[UINT8_MAX + 1]; /* A value without these bytes is written as it is. */
@@ -92,7 +92,7 @@ static void refuse(struct lines *l, size_t column, const char *why)
 		                       data_str(json_array_get(names, column)).p, why);
 }
 
-/* The length of the mark with which the text begins, or 0. */
+/* Returns the length of the mark with which the text begins, or 0. */
 static size_t leading_mark(const struct dialect *d, struct str text)
 {
 	for (const struct str *m = d->marks; m < d->marks + ARRAY_LEN(d->marks); m++)

@@ -7,7 +7,7 @@
 #include "engine/executor/types/types.h"
 
 duckdb_state duck_csv_register(duckdb_connection con);
-/* Appends the expression of the header, or of a row of the columns c0, c1 and so on. csv: the options of output.unload. */
+/* Appends the expression of the header, or of a row of the columns c0, c1 and so on. `csv` has the options of output.unload. */
 void duck_csv_row(const json_t *csv, const struct duck_columns *columns, bool header,
                   struct buf *sql);
 

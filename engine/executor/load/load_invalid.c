@@ -1,5 +1,5 @@
-/* Values that do not convert. Without strict_mode such a value fails the load, unless the load's WHERE excludes its row by a conjunct
- * that does not read the value's column. The scan passes that row on with a negated number, and roost_load_where() settles it. */
+/* Handles values that cannot be converted. Without strict_mode such a value fails the load, unless the load's WHERE excludes its row by a conjunct
+ * that does not read the value's column. The scan passes that row on with a negated number, and roost_load_where() decides. */
 #include <strings.h>
 
 #include "engine/executor/load/load_priv.h"
@@ -7,7 +7,7 @@
 
 #define CONDITION "statements.0.node.select_list.0"
 
-enum { CONJUNCTS_MAX = 62 }; /* Each has a bit of a BIGINT. */
+enum { CONJUNCTS_MAX = 62 }; /* Each conjunct has a bit of a BIGINT. */
 
 /* NOLINTNEXTLINE(misc-no-recursion): the parser limits the tree's depth */
 static void note_readers(struct duck_load *l, json_t *tree, uint64_t conjunct)

@@ -13,8 +13,8 @@
 #include "lib/data/json.h"
 
 struct key {
-	struct str
-		text; /* p NULL: NULL, which sorts first and so lies in a range without a lower bound */
+	/* For NULL, text.p is NULL. It sorts first, and so is in a range without a lower bound. */
+	struct str text;
 	int64_t number;
 };
 

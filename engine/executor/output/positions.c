@@ -29,7 +29,7 @@ static struct segment_values gather_page(void *arg, size_t column, void *scratch
 	return (struct segment_values){ .ints = positions, .strings = paths };
 }
 
-/* NULL after a failure. */
+/* Returns the written object, or NULL after a failure. */
 static json_t *write_file(const struct duck_stage *s, const char *path,
                           const roaring_bitmap_t *rows, struct err *err)
 {

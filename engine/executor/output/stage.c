@@ -12,7 +12,7 @@
 
 #define PART "\"__roost_part\""
 
-/* One value of the target: the fragment's column, cast; NULL where none may be stops the statement. */
+/* Appends the fragment's column i, cast to the target's type. A NULL in a NOT NULL column fails the statement. */
 static void target_value(const struct duck_columns *columns, size_t i, struct buf *sql)
 {
 	char source[32];
@@ -30,7 +30,7 @@ static void target_value(const struct duck_columns *columns, size_t i, struct bu
 	(void)buf_adds(sql, " END");
 }
 
-/* SELECT the target's columns FROM the fragment, matched by position. */
+/* Appends a SELECT of the target's columns from the fragment, matched by position. */
 static void plain_select(struct duck_task *t, const json_t *output,
                          const struct duck_columns *columns, struct buf *sql)
 {
@@ -68,7 +68,7 @@ bool duck_stage_generated(const json_t *described, const struct duck_columns *co
 	return any;
 }
 
-/* plain_select(), with the values of generated columns. */
+/* Appends plain_select() with the values of generated columns. */
 static void whole_select(struct duck_task *t, const json_t *output,
                          const struct duck_columns *columns, struct buf *sql)
 {
@@ -78,7 +78,7 @@ static void whole_select(struct duck_task *t, const json_t *output,
 	(void)buf_adds(sql, any ? ")" : "");
 }
 
-/* whole_select(), which fails at a row that does not pass a check. A filter could be moved to rows that are not written. */
+/* Appends whole_select() with the row checks. They are select items, since a filter could be moved to rows that are not written. */
 static void checked_select(const struct duck_stage *s, struct buf *sql)
 {
 	const json_t *checks = exec_row_checks(s->output);
@@ -102,7 +102,7 @@ static void checked_select(const struct duck_stage *s, struct buf *sql)
 	(void)buf_addc(sql, ')');
 }
 
-/* The same, with each key once when the table wants it so. */
+/* Appends checked_select(), and merges rows with equal keys if the table's model requires it. */
 void duck_stage_rows(const struct duck_stage *s, struct buf *sql)
 {
 	const json_t *merge = data_get(s->output, "merge");
@@ -115,7 +115,7 @@ void duck_stage_rows(const struct duck_stage *s, struct buf *sql)
 	duck_merge_write(sql, s->columns, merge, buf_cstr(&rows));
 }
 
-/* The arguments of RPC_BUCKET_HASH. No reader computes the buckets of a random distribution, so its columns need not become text. */
+/* Appends the arguments of RPC_BUCKET_HASH. No reader computes the buckets of a random distribution, so its columns need not become text. */
 static int add_keys(const struct duck_columns *columns, const json_t *names, struct buf *sql,
                     struct err *err)
 {
@@ -158,7 +158,7 @@ int duck_stage_select(const struct duck_stage *s, int64_t buckets, struct buf *s
 		return rc;
 	(void)buf_adds(sql, " AS " PART " FROM (");
 	duck_stage_rows(s, sql);
-	/* Rows without a partition fail the write, unless it asks to leave them out. */
+	/* Rows without a partition fail the write, unless it asks to filter them out. */
 	bool skips = data_get_bool(partitions, "skip_others", false);
 	(void)buf_adds(sql, skips ? ") WHERE " : ")");
 	if (skips && duck_part_exists(sql, columns, partitions, err) < 0)

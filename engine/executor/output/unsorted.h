@@ -9,7 +9,7 @@
 
 struct duck_file_limits {
 	size_t group_rows;
-	size_t groups, bytes; /* A file ends with the row group that reaches either. */
+	size_t groups, bytes; /* A file ends with the row group that reaches either limit. */
 };
 int duck_unsorted_objects(const struct duck_stage *s, struct duck_file_limits limits, json_t *list,
                           struct err *err);

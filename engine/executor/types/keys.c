@@ -77,7 +77,7 @@ static uint64_t hash_of(const struct duck_keys *k, size_t row)
 
 void duck_keys_match(struct duck_keys *k)
 {
-	uint16_t slots[SLOTS] = { 0 }; /* A slot holds 1 + a row. */
+	uint16_t slots[SLOTS] = { 0 }; /* A slot holds a row's index plus 1. */
 	for (size_t i = 0; i < k->rows; i++) {
 		if (i && are_equal(k, i - 1, i)) {
 			k->first[i] = k->first[i - 1];

@@ -11,8 +11,9 @@
 struct duck_keys {
 	size_t rows, n_columns;
 	struct xchg_column *types;
-	struct datum *values;            /* They are stored by column. A NULL is not `known`. */
-	uint16_t first[XCHG_BLOCK_ROWS]; /* Each row has the first row with the same values. */
+	/* The values are stored by column. A NULL is not `known`. */
+	struct datum *values;
+	uint16_t first[XCHG_BLOCK_ROWS]; /* For each row, the first row with the same values. */
 };
 
 /* Reads all arguments but the first. They are strings, booleans, signed integers, decimals, dates or timestamps. */
@@ -31,7 +32,7 @@ static inline struct datum *duck_keys_at(const struct duck_keys *k, size_t colum
 duckdb_state duck_variadic_register(duckdb_connection con, const char *name, duckdb_type returns,
                                     duckdb_scalar_function_bind_t bind,
                                     duckdb_scalar_function_t run);
-/* The type of such a function's argument. */
+/* Returns the type of such a function's argument. */
 void duck_vector_type(duckdb_vector v, struct xchg_column *ret);
 
 #endif

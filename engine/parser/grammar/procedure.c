@@ -32,7 +32,7 @@ static int parse_name(struct sql_parser *p, struct sql_statement *st)
 	return sql_unexpected(p, buf_cstr(&known));
 }
 
-/* Takes `name =` or `name =>`; the name may be quoted. *ret stays NULL before a positional argument. */
+/* Parses `name =` or `name =>`; the name may be quoted. *ret stays NULL before a positional argument. */
 static void parse_argument_name(struct sql_parser *p, char **ret)
 {
 	const struct sql_parser next = sql_ahead(p);

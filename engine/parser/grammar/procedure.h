@@ -31,7 +31,8 @@ struct sql_procedure {
 	enum sql_procedure_id id;
 	const char *name;
 	const char *syntax; /* The words of its own statement, or NULL if EXECUTE calls it. */
-	const char *arguments[SQL_PROCEDURE_ARGUMENTS_MAX]; /* In positional order. */
+	/* The argument names, in positional order. */
+	const char *arguments[SQL_PROCEDURE_ARGUMENTS_MAX];
 	bool takes_where;
 	bool deletes_rows; /* The procedure needs DELETE as well as ALTER. */
 	bool repeatable;   /* A task may run it again after an unknown outcome. */
@@ -40,9 +41,9 @@ struct sql_procedure {
 struct sql_statement;
 /* Makes st a call without arguments. Statements with their own syntax use it too. */
 void sql_procedure_init(struct sql_statement *st, enum sql_procedure_id id);
-/* Parses what follows EXECUTE. */
+/* Parses the text after EXECUTE. */
 int sql_parse_procedure(struct sql_parser *p, struct sql_statement *st);
-/* tag.c: parses what follows the table's name. Returns false if it is not about a tag; else p->rc has the result. */
+/* tag.c: parses the text after the table's name. Returns false if it is no tag clause; otherwise p->rc has the result. */
 bool sql_parse_tag(struct sql_parser *p, struct sql_statement *st);
 /* Parses Athena's OPTIMIZE, which is rewrite_data_files. */
 int sql_parse_optimize(struct sql_parser *p, struct sql_statement *st);

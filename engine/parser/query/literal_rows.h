@@ -22,7 +22,7 @@ struct qp_cell {
 };
 
 struct qp_literal_rows {
-	VEC(struct qp_cell) cells; /* row by row */
+	VEC(struct qp_cell) cells; /* The cells, row by row. */
 	size_t width, rows;
 };
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* Replaces the type and its parts with DuckDB's. Returns NULL, or the name of an unsupported type, which lives as long as t. */
+/* Replaces the type and its parts with DuckDB's. Returns NULL, or the name of an unsupported type, which is valid as long as t. */
 const char *sql_translate_cast_type(json_t *t);
 
 #endif

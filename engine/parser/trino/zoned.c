@@ -1,5 +1,5 @@
-/* Timestamps with a time zone. A DATETIME has none, so such a value has two translations: its time in the session's zone, which
- * stands for the instant, and the time of its own clock. The operation that reads it chooses. */
+/* Translates timestamps with a time zone. A DATETIME has none, so such a value has two translations: its time in the session's zone, which stands
+ * for the instant, and its wall-clock time in its own zone. The operation that reads the value chooses one. */
 #include "engine/parser/trino/trino_priv.h"
 
 #define FIELDS                                                                                     \
@@ -52,14 +52,14 @@ void trino_zoned_as(struct trino *p, const char *e, const char *same)
 		z->text = same;
 }
 
-/* The time to compute with: that of the value's clock, or else UTC, which no change of the clocks interrupts. */
+/* Returns the time to compute with: the value's wall-clock time, or else UTC, which has no daylight saving time. */
 static const char *operand_of(struct trino *p, struct trino_zoned z, bool on_clock)
 {
 	return on_clock ? z.clock
 	                : trino_text(p, "convert_tz(%s, current_timezone(), 'UTC')", z.instant);
 }
 
-/* The value in the zone of `from` whose time has been computed from operand_of(). */
+/* Returns a value in the zone of `from` for a time that was computed from operand_of(). */
 static const char *derived(struct trino *p, struct trino_zoned from, const char *time,
                            bool on_clock)
 {
@@ -100,7 +100,7 @@ static const char *with_argument(struct trino *p, const struct trino_call *c, si
 	return trino_function(p, &changed);
 }
 
-/* The calls that give a value its zone. */
+/* Translates the calls that give a value its zone. Returns NULL for any other. */
 static const char *source(struct trino *p, const struct trino_call *c)
 {
 	struct trino_zoned z = { .at = c->at };

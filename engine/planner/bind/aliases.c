@@ -6,7 +6,7 @@
 #include "engine/parser/functions/functions.h"
 #include "lib/data/json.h"
 
-/* Below this, copies cost less than a derived table, and other passes see the whole expression. */
+/* With fewer copies, copying costs less than a derived table, and other passes see the whole expression. */
 enum { COPIES_MAX = 12 };
 /* The relations of references to a select item, and to a column of the block below. */
 #define ITEM "__item"
@@ -86,7 +86,7 @@ struct split {
 	struct bind_context cx; /* Its items are those that the binder has left. */
 	const json_t *keys;
 	bool has_qualify;
-	json_t *inputs, *positions; /* The second maps the text of each input to its index. */
+	json_t *inputs, *positions; /* `positions` maps the text of each input to its index. */
 	size_t *columns; /* For each item that has references, its column, or 1 before it has one. */
 };
 

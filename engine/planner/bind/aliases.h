@@ -11,7 +11,7 @@
 
 struct bind_chains {
 	VEC(size_t) copies; /* The number of copies of other items within each bound item. */
-	size_t current;     /* The same for the item that is being bound. */
+	size_t current;     /* The number of copies within the item that is being bound. */
 	bool groups_by_all, has_references;
 	/* bind_split_chains() takes these parts from the SELECT. They are NULL if it needs no derived table. */
 	json_t *items, *modifiers, *filters, *shared;

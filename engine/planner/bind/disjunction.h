@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* Hides them from DuckDB's optimizer. */
+/* Hides the long ORs of the tree from DuckDB's optimizer. */
 void bind_shield_disjunctions(json_t *tree);
 
 #endif

@@ -1,4 +1,4 @@
-/* The constants, intervals and calls that meet an instant. instants.h has the rules. Thread: the binder's. */
+/* Handles the constants, intervals and calls that are combined with an instant. instants.h has the rules. Thread: the binder's. */
 #pragma once
 
 #include "engine/planner/bind/instant_value.h"

@@ -126,7 +126,7 @@ static struct instant_value of_column(const struct instants *in, const char *rel
 	                       : INSTANT_NEVER);
 }
 
-/* The value of an expression or column that takes each row from one of the two. */
+/* Returns the value of an expression or column that takes each row from a or b. */
 static struct instant_value either(struct instant_value a, struct instant_value b)
 {
 	if (a.kind <= INSTANT_LOCAL && b.kind <= INSTANT_LOCAL)

@@ -1,4 +1,4 @@
-/* Which expressions of a query are instants, and their values in UTC. instants.h has the rules.
+/* Finds the expressions of a query that are instants, and their values in UTC. instants.h has the rules.
  *
  * Thread: the binder's. Recursions follow the query's tree, whose depth has been checked. */
 #pragma once
@@ -20,7 +20,8 @@ struct instant_value {
 struct instants {
 	struct plan_query *q;
 	const char *zone;
-	int east; /* In a zone with a fixed offset, local times stand for UTC, and are so many seconds ahead of it. */
+	/* In a zone with a fixed offset, local times stand for UTC, and are this many seconds ahead of it. */
+	int east;
 	struct map *relations; /* This map owns the derived tables and WITH entries, by name. */
 	json_t *aliases;       /* The name of the WITH entry that each alias stands for. */
 };
@@ -29,8 +30,8 @@ void bind_instants_release(struct instants *in);
 
 /* Records a derived table, or a WITH entry with its list of column names. Its query must have been rewritten. */
 void bind_instant_add_relation(struct instants *in, const char *name, json_t *node, json_t *names);
-/* The same for a recursive entry, whose first part decides which columns are instants. That part gets all their UTC forms at once.
- * Returns a new array of their positions. */
+/* Records a recursive WITH entry, whose first part decides which columns are instants. That part gets all their UTC forms at once. Returns a new
+ * array of their positions. */
 json_t *bind_instant_add_recursion(struct instants *in, const char *name, json_t *first,
                                    json_t *names);
 

@@ -46,7 +46,7 @@ static bool is_row(const json_t *e)
 	return data_is(e, "function_name", "row");
 }
 
-/* Returns a new reference to an expression that sorts and groups as e should. count(DISTINCT a, b) has a row() inside a CASE. */
+/* Returns a new reference to the key by which e is sorted and grouped. count(DISTINCT a, b) has a row() inside a CASE. */
 static json_t *key_of(struct rewriter *r, json_t *e)
 {
 	if (bind_instant_of(&r->in, e).kind == INSTANT_ALWAYS)
@@ -160,7 +160,7 @@ static bool has_fixed_unit(const char *name, const char *suffix)
 	       bind_is_fixed_unit((struct str){ name, strlen(name) - strlen(suffix) });
 }
 
-/* Returns a mask of the arguments of which the result is one, or is a fixed time away from one. Its last bit covers all further ones. */
+/* Returns a mask of the arguments that the call may return, possibly shifted by a fixed interval. The third bit covers all further arguments. */
 static unsigned sources_of(const json_t *call)
 {
 	const char *name = bind_callee(call);
@@ -415,7 +415,7 @@ static void distinguish(struct rewriter *r, json_t *node)
 		json_decref(key_of(r, item));
 }
 
-/* Returns a new reference to what replaces a key of ORDER BY or DISTINCT ON, which may be a position. */
+/* Returns a new reference to the replacement for a key of ORDER BY or DISTINCT ON, which may be a position. */
 static json_t *modifier_key(struct rewriter *r, const json_t *node, json_t *key)
 {
 	int64_t position = 0;

@@ -1,4 +1,4 @@
-/* How a query and a policy see the columns of a scan that hold instants. Thread: the binder's. */
+/* Converts a scan's columns with instants between the time zones of a query and a policy. Thread: the binder's. */
 #pragma once
 
 #include "engine/planner/bind/scope.h"

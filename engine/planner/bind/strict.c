@@ -105,7 +105,7 @@ static bool can_fail(struct types_type from, struct types_type to)
 	        to.kind == TYPES_BOOLEAN || to.kind == TYPES_TIME);
 }
 
-/* Pruning and the scans need a valid literal as it is. */
+/* Pruning and scans need a valid literal without a check around it. */
 static bool is_valid_literal(const json_t *e, struct types_type to)
 {
 	const struct str text = str_of(ast_is(e, "CONSTANT") ? data_text(e, "literal.text") : "");
@@ -165,13 +165,13 @@ json_t *bind_check_parsed(const struct typed_call *c, const char *name, struct t
 	else
 		return NULL;
 	json_t *text = c->args[0];
-	if (strcmp(name, "roost_parse_time") == 0) /* to_date() edits the user's text first */
+	if (strcmp(name, "roost_parse_time") == 0) /* to_date() edits the user's text first. */
 		(void)ast_walk(text, stop_at_argument, (void *)&text, NULL);
 	return bind_without_checks(text);
 }
 
 /* == adding checks =========================================================================================== */
-/* The operand, which is stolen, as text. JSON's null is no value. */
+/* Returns the operand, which is stolen, as text. JSON's null counts as NULL. */
 static json_t *text_of(json_t *operand, struct types_type from)
 {
 	if (from.kind == TYPES_JSON)
@@ -279,10 +279,10 @@ void bind_convert_to_common(struct typed *t, json_t *e, enum types_use use, stru
 /* == naming columns ========================================================================================== */
 struct naming {
 	struct plan_query *q;
-	json_t *queries; /* {name of a derived table or CTE: its query} */
-	json_t *ctes;    /* {alias: the name of its CTE} */
-	json_t *visited; /* the derived columns that the current search has seen */
-	/* {text of a check: column}. Equal checks must stay equal, because GROUP BY compares expressions. */
+	json_t *queries; /* It maps each derived table or CTE to its query. */
+	json_t *ctes;    /* It maps each alias to the name of its CTE. */
+	json_t *visited; /* The derived columns that the current search has seen. */
+	/* This object maps the text of a check to its target column. Equal checks must stay equal, because GROUP BY compares expressions. */
 	json_t *targets;
 	const char *found;
 	bool shows_values;
@@ -315,7 +315,7 @@ static int walk_output(struct naming *n, const json_t *query, size_t at, ast_vis
 	return ast_walk(json_array_get(json_object_get(query, "select_list"), at), visit, n, NULL);
 }
 
-/* If the node is a column of a derived table, a CTE or a VALUES list, walks what computes it. */
+/* If the node is a column of a derived table, a CTE or a VALUES list, walks the expressions that compute it. */
 static int walk_source(struct naming *n, const json_t *node, ast_visit visit)
 {
 	const char *relation, *column;
@@ -386,14 +386,14 @@ static json_t *message_of(const struct naming *n, const json_t *check)
 {
 	json_t *arguments = json_pack("[o,o,o]", ast_new_string(ast_str(check, "message")),
 	                              ast_arg(check, OPERAND), ast_new_int(QUOTED_MAX));
-	/* It is NULL if the operand is. */
+	/* The message is NULL if the operand is. */
 	return sql_macro(n->shows_values
 	                         ? "(text, x, most) -> text || ': ''' || left(x, most) || ''''"
 	                         : "(text, x) -> CASE WHEN x IS NOT NULL THEN text END",
 	                 arguments);
 }
 
-/* A load decides about the row itself (executor/load/load_check.c), and takes a blank field for NULL. */
+/* A load decides itself whether to reject the row (executor/load/load_check.c), and treats a blank field as NULL. */
 static json_t *report_to_load(const struct naming *n, const json_t *check, json_t *message)
 {
 	autofree char *key = key_of(check);

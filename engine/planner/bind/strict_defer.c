@@ -8,7 +8,7 @@
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-/* Each branch of a UNION gets the columns of all. */
+/* Each branch of a UNION gets the failed-value columns of all branches. */
 enum { DEFERRED_MAX = 256 };
 /* Each failed value repeats the CASE branches around its check. */
 enum { TESTED_MAX = 16 };

@@ -13,13 +13,13 @@
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-/* Key of a query whose rows are those of its FROM and WHERE: the column that repeats its conditions. */
+/* This key of a query whose rows are those of its FROM and WHERE names the column that repeats its conditions. */
 #define ADMITTED "admitted"
 
 struct guard {
 	json_t *root;
-	json_t *ctes;  /* {name: its entry's value} */
-	size_t copied; /* for ast_count_copy() */
+	json_t *ctes;  /* It maps each CTE's name to its entry's value. */
+	size_t copied; /* The total of ast_count_copy(). */
 };
 
 /* Past the limit on a statement's size, the remaining checks stay as they are. */
@@ -41,7 +41,7 @@ static bool aggregates(json_t *select)
 	       bind_has_aggregate(json_object_get(select, "select_list"));
 }
 
-/* Whether a query returns the same rows with other columns. */
+/* Returns whether the query keeps the same rows if its columns change. */
 static bool is_plain(json_t *query)
 {
 	return data_is(query, "type", "SELECT_NODE") && !data_get(query, "modifiers.0") &&
@@ -65,7 +65,7 @@ static json_t *relations_of(json_t *e)
 	return relations;
 }
 
-/* Whether e reads no other relations than these. */
+/* Returns whether e reads only these relations. */
 static bool reads_only(json_t *e, const json_t *relations)
 {
 	_cleanup_json_ json_t *all = relations_of(e);
@@ -73,7 +73,8 @@ static bool reads_only(json_t *e, const json_t *relations)
 	return json_object_size(all) == json_object_size(relations);
 }
 
-/* e is checked only where all the tests hold that read only `relations`, or all tests if that is NULL. Test `own` is e's. */
+/* Confines e's checks to the rows that pass the tests. Unless `relations` is NULL, only tests that read just those relations count. `own` is e's
+ * own test, which is skipped. */
 static void confine(struct guard *g, json_t *e, const json_t *tests, const json_t *own,
                     const json_t *relations)
 {
@@ -87,7 +88,7 @@ static void confine(struct guard *g, json_t *e, const json_t *tests, const json_
 		                            bind_without_checks(e)));
 }
 
-/* What must hold of an operand of AND for the others to matter. */
+/* Returns the condition under which an operand of AND leaves the other operands relevant. */
 static json_t *test_of(json_t *operand, bool only_true_counts)
 {
 	json_t *copy = bind_without_checks(operand);
@@ -199,9 +200,10 @@ static int guard_aggregate(void *guard, json_t *node, struct err *err)
 
 /* == WHERE and ON ============================================================================================ */
 struct conditions {
-	json_t *all;    /* the conjuncts of WHERE and of the inner joins below no outer join */
-	json_t *tests;  /* for each of these, and then for the conditions of derived tables */
-	json_t *others; /* the conditions of the other joins */
+	/* The conjuncts of WHERE, and of inner joins that are below no outer join. */
+	json_t *all;
+	json_t *tests;  /* The test of each conjunct, and then the conditions of derived tables. */
+	json_t *others; /* The conditions of the other joins. */
 };
 
 static json_t *query_of(const struct guard *g, const json_t *ref)
@@ -210,7 +212,8 @@ static json_t *query_of(const struct guard *g, const json_t *ref)
 	return cte ? json_object_get(cte, "query_node") : data_get(ref, "subquery.node");
 }
 
-/* preserved: every row of the query has a row of this input. inherited: gets the columns in which derived tables repeat their conditions.
+/* Collects the join conditions of `ref`. With `preserved`, every row of the query has a row of this input. `inherited` gets the columns in which
+ * derived tables repeat their conditions.
  * NOLINTNEXTLINE(misc-no-recursion) */
 static void collect(const struct guard *g, const json_t *ref, bool preserved, struct conditions *c,
                     json_t *inherited)
@@ -301,11 +304,11 @@ static json_t *guard_conditions(struct guard *g, json_t *select)
 struct lift {
 	struct guard *g;
 	json_t *query;
-	json_t *aliases; /* of a CTE's columns, or NULL */
-	json_t *names;   /* by which the query is read */
+	json_t *aliases; /* The names of a CTE's columns, or NULL. */
+	json_t *names;   /* The aliases under which the query is read. */
 	const char *cte;
 	const char *column, *relation;
-	json_t *expression; /* of `column`, over the relation "" */
+	json_t *expression; /* The expression of `column`, over the relation "". */
 };
 
 /* Adds e, which is stolen, as a column of the query. Returns its name, borrowed. */
@@ -387,7 +390,7 @@ static int note_reader(void *lift, json_t *node, struct err *err)
 static void lift_columns(struct lift *l)
 {
 	const json_t *items = json_object_get(l->query, "select_list");
-	const char *present = NULL; /* is NULL where an outer join has found no row */
+	const char *present = NULL; /* This column is NULL where an outer join has found no row. */
 	for (size_t i = 0, n = json_array_size(items); i < n; i++) {
 		json_t *item = json_array_get(items, i);
 		if (!bind_has_check(item))

@@ -72,7 +72,7 @@ int bind_typed_cast(struct typed *t, json_t *e, struct types_type *ret)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = bind_typed_cast_type(t, e);
 	if (is_of_div && !t->is_tried && (from.kind == TYPES_DOUBLE || types_is_decimal(from))) {
-		/* The quotient is whole, and DuckDB's own cast fails if it overflows. */
+		/* The quotient is an integer, and DuckDB's own cast fails if it overflows. */
 		if (from.kind == TYPES_DECIMAL256)
 			bind_typed_merge(child, TYPES_ONE_COLUMN, from,
 			                 types_decimal(TYPES_DECIMAL_MAX, 0));

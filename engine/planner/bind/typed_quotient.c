@@ -65,7 +65,7 @@ void bind_quotient_lengthen(const struct typed_call *c, const char *name)
 		q->least_places = LONG_PLACES;
 	if (q->pass != TYPED_FOR_VALUE || !(averages || (c->n == 2 && strcmp(name, "/") == 0)))
 		return;
-	/* Either gives the quotient these places, and widens what might then overflow. */
+	/* Either field gives the quotient these places, and widens a result that might then overflow. */
 	if (types_is_decimal(c->types[0]))
 		c->types[0].origin.places = LONG_PLACES;
 	else

@@ -10,14 +10,14 @@
 
 /* Binds e with `bind`, once or twice. */
 int bind_quotient_value(struct typed *t, json_t *e, struct types_type *ret, bind_typed_step bind);
-/* A copy of a SELECT's unbound keys for typed_quotients, or NULL if it needs none. */
+/* Returns a copy of a SELECT's unbound group keys for typed_quotients, or NULL if it needs none. */
 json_t *bind_quotient_keys(const json_t *select);
-/* For a call whose arguments are bound. A division or an average may get more places. */
+/* Gives a division or an average more decimal places if necessary. The call's arguments must be bound. */
 void bind_quotient_lengthen(const struct typed_call *c, const char *name);
 /* Notes that a value of that type is a factor, a divisor or an argument of a power. */
 void bind_quotient_scale(struct typed *t, struct types_type type);
-/* For round(x, places): if x is a quotient, it gets so many places. Returns the type of x. */
+/* Handles round(x, places): if x is a quotient, the division rounds to `places`. Returns the type of x. */
 struct types_type bind_quotient_round(const struct typed_call *c, int places);
-/* For truncate(), floor() and ceil() with that result: if x is a quotient, the division rounds in their direction. Returns the type of x. */
+/* Handles truncate(), floor() and ceil() of type `result`: if x is a quotient, the division rounds in their direction. Returns the type of x. */
 struct types_type bind_quotient_direct(const struct typed_call *c, enum plan_exact kernel,
                                        struct types_type result);

@@ -36,7 +36,7 @@ static json_t *operand_of(const json_t *e, size_t i)
 	                              : ast_argument(e, i));
 }
 
-/* The value that the error shows. It is NULL unless Trino fails. */
+/* Returns the macro for the value that the error shows. That value is NULL unless Trino would fail. */
 static const char *culprit(struct str class, struct types_type first)
 {
 	if (str_eqs(class, "divides"))
@@ -71,7 +71,7 @@ static int bind_operation(struct typed *t, json_t *e, struct str class, struct t
 	return 0;
 }
 
-/* The value that a cast converts, unless it is under TRY or no cast of Trino. */
+/* Returns the operand of a Trino cast, or NULL under TRY and for any other expression. */
 static const json_t *checked_operand(const json_t *cast)
 {
 	if (data_is(cast, "function_name", "trino_cut"))
@@ -96,7 +96,7 @@ static int bind_cast(struct typed *t, json_t *e, struct types_type *ret, bind_ty
 	struct types_type from;
 	if (bind(t, e, ret) < 0 || bind_copy(t, operand, &from) < 0)
 		return t->err->code;
-	/* StarRocks' cast could not fail for these, or not for such a literal. */
+	/* StarRocks' cast cannot fail for these types, or not for a literal of them, but Trino's can. */
 	const bool is_stricter =
 		(from.kind == TYPES_JSON && ret->kind != TYPES_JSON) ||
 		(from.kind == TYPES_VARCHAR && ret->kind != TYPES_VARCHAR && !ret->nested) ||

@@ -58,7 +58,7 @@ static int stop_at_argument(void *arg, json_t *node, struct err *err)
 	return -ast_is(node, "ARGUMENT");
 }
 
-/* Appends the text of e if each of its dates were that moment. False: it is not known.
+/* Appends the text that e would have if each of its dates were `micros`. Returns false if that text is unknown.
  * NOLINTNEXTLINE(misc-no-recursion): at most NODES_MAX nodes */
 static bool add_sample(const json_t *e, int64_t micros, struct buf *out)
 {
@@ -117,7 +117,8 @@ static bool is_computable(const struct typed *t, json_t *e)
 	       (!t->call || ast_walk(e, stop_at_argument, NULL, NULL) == 0);
 }
 
-/* The text of a constant expression that may be no value of `to`, malloc'd; else NULL. Each costs a call of the FE's executor. */
+/* Computes a constant expression that may be invalid as `to`, and returns its text as a new string, or NULL. Each costs a call of the FE's
+ * executor. */
 static char *computed(struct typed *t, json_t *e, struct types_type to)
 {
 	if (t->computed == COMPUTED_MAX || !is_computable(t, e) ||
@@ -154,7 +155,7 @@ static json_t *definitions_of(const struct typed *t, json_t *e)
 	return all;
 }
 
-/* The text of a literal that is meant as a date, unlike 'ALL' or '0'; else NULL. */
+/* Returns the text of a literal that is meant as a date, unlike 'ALL' or '0'; else NULL. */
 static const char *date_literal(const json_t *e)
 {
 	const char *text = plan_constant(e, "STRING");
@@ -191,7 +192,7 @@ static bool is_always_null(struct typed *t, const json_t *e)
 	return is_decided(t, has_value, IS_FALSE);
 }
 
-/* The literal on which a constant time fails, as in to_date('31.02.2026', 'DD.MM.YYYY') or a CTE's DATE '2026-02-31'; else NULL. */
+/* Returns the literal on which a constant time fails, as in to_date('31.02.2026', 'DD.MM.YYYY') or a CTE's DATE '2026-02-31'; else NULL. */
 static const char *unparsed_date(struct typed *t, json_t *e, bool is_in_place)
 {
 	json_t *parser = NULL;
@@ -207,7 +208,7 @@ static const char *unparsed_date(struct typed *t, json_t *e, bool is_in_place)
 	return is_always_null(t, parser) && is_always_null(t, e) ? text : NULL;
 }
 
-/* The literal of an invalid date among the values of e, which is a time or a string; else NULL. */
+/* Returns the literal of an invalid date among the values of e, which is a time or a string; else NULL. */
 static const char *invalid_date(struct typed *t, json_t *e, bool is_text)
 {
 	/* A failed cast has left a warning. Without one or a template, the search for definitions is not worth its time. */
@@ -222,7 +223,7 @@ static const char *invalid_date(struct typed *t, json_t *e, bool is_text)
 	return NULL;
 }
 
-/* The text of a constant that does not convert, malloc'd; NULL for anything else. */
+/* Returns the text of a constant that cannot be converted as a new string; else NULL. */
 static char *unconvertible(struct typed *t, json_t *e, struct types_type from, struct types_type to)
 {
 	const bool is_text = from.kind == TYPES_VARCHAR;
@@ -299,7 +300,7 @@ static int pin_parameter(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-/* Whether the bound condition is constant and `test` holds for it. The test is a macro's text. */
+/* Returns whether the bound condition is constant and `test` holds for it. The test is a macro's text. */
 static bool is_decided(struct typed *t, json_t *condition, const char *test)
 {
 	if (!is_computable(t, condition))
@@ -309,7 +310,7 @@ static bool is_decided(struct typed *t, json_t *condition, const char *test)
 	autofree char *value = t->catalog->compute(t->catalog->files_arg, tested);
 	if (!str_eqs(str_of(value), "true"))
 		return false;
-	/* A cached plan must not serve values that decide nothing. */
+	/* A cached plan must not serve other values, which may leave the condition undecided. */
 	(void)ast_walk(condition, pin_parameter, NULL, NULL);
 	return true;
 }

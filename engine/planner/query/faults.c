@@ -9,7 +9,7 @@
 #include "lib/data/json.h"
 #include "lib/data/shared_copy.h"
 
-/* What a statement contains. */
+/* The constructs that a statement contains. */
 struct survey {
 	int null_tests, limits;
 	bool outer_join, window, frames_months, row_number, subquery, random;
@@ -17,9 +17,9 @@ struct survey {
 
 struct place {
 	const struct survey *all;
-	bool counts_rows;         /* in place of row_number() */
-	bool below_outer_join;    /* in the same FROM clause */
-	const json_t *correlated; /* the query of the innermost subquery, if that is correlated */
+	bool counts_rows;         /* True if a count replaces row_number(). */
+	bool below_outer_join;    /* An outer join of the same FROM clause is above. */
+	const json_t *correlated; /* The query of the innermost subquery, if that is correlated. */
 };
 
 json_t *plan_faults_hide(json_t *e)
@@ -111,7 +111,7 @@ static int stop_at_aggregate(void *arg, json_t *node, struct err *err)
 	(void)err;
 	if (!ast_is(node, "FUNCTION"))
 		return 0;
-	/* A kernel that the registry does not know may be one. */
+	/* A kernel that is not in the registry may be an aggregate. */
 	const struct plan_function *f = plan_function_called(ast_str(node, "function_name"));
 	return !f || f->flags & PLAN_FN_AGGREGATE ? -1 : 0;
 }
@@ -133,7 +133,7 @@ static bool may_lose_total(const struct place *p, bool is_top, json_t *select)
 	       ast_walk(json_object_get(select, "having"), stop_at_aggregate, NULL, NULL) < 0;
 }
 
-/* The select list with one item hidden. A constant serves last, because DuckDB folds it. */
+/* Returns the select list with one item hidden. A constant is the last choice, because DuckDB folds it. */
 static json_t *with_hidden_item(const json_t *select)
 {
 	json_t *items = json_copy(json_object_get(select, "select_list"));
@@ -148,7 +148,7 @@ static json_t *with_hidden_item(const json_t *select)
 	return items;
 }
 
-/* DuckDB moves a random condition below a GROUP BY, where each row of a group gets a chance. It cannot if that reads an aggregate. */
+/* DuckDB pushes a random condition below a GROUP BY, and so evaluates it for each row. It cannot if the condition reads an aggregate. */
 static json_t *having_for_each_group(const json_t *select)
 {
 	json_t *having = json_object_get(select, "having");
@@ -159,7 +159,7 @@ static json_t *having_for_each_group(const json_t *select)
 	return ast_new_case(counted, json_incref(having), ast_new_null());
 }
 
-/* The same happens to a random condition on a derived table that removes duplicates. No condition moves below a LIMIT. */
+/* DuckDB also pushes a random condition into a derived table that removes duplicates. No condition moves below a LIMIT. */
 static json_t *fenced(json_t *query)
 {
 	const bool merges_rows = has_modifier(query, "DISTINCT_MODIFIER") ||
@@ -188,7 +188,7 @@ static void change_join(const struct place *p, json_t **join)
 		replace(join, "condition", plan_faults_limit_ranges(*join));
 }
 
-/* NULL: nothing in the node changes.
+/* Returns the changed node, or NULL if nothing in it changes.
  * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static json_t *avoided(const void *place, json_t *node)
 {

@@ -1,13 +1,13 @@
-/* Avoids the plans for which DuckDB 2.0.0 returns wrong results. DuckDB 2.0.1 corrects all of them, and then this file can go.
+/* Avoids the plans for which DuckDB 2.0.0 returns wrong results. DuckDB 2.0.1 fixes all of them, and makes this file unnecessary.
  *
- * Each rule changes only statements with the shape of its fault, mostly by hiding an expression from the optimizer. What is hidden
- * stays so in DuckDB's logical plan, and therefore in the stages that are written from it. The functions take lowered trees (kernels.h),
- * which do not change. Thread: any. */
+ * Each rule changes only statements with the shape of its bug, mostly by hiding an expression from the optimizer. The expression stays hidden in
+ * DuckDB's logical plan, and therefore in the stages that are generated from it. The functions take lowered trees (kernels.h), and do not modify
+ * them. Thread: any. */
 #pragma once
 
 #include <jansson.h>
 
-/* For a FUNCTION: what replaces it so that DuckDB cannot take its months for 30 days each, or NULL. */
+/* Returns a replacement for a FUNCTION that keeps DuckDB from treating its months as 30 days each, or NULL. */
 json_t *plan_distinguish_months(json_t *call);
-/* For a whole tree: a new reference to its replacement, or NULL. */
+/* Returns a new reference to the replacement of a whole tree, or NULL if it needs none. */
 json_t *plan_avoid_faults(json_t *tree);

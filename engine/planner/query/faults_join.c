@@ -35,7 +35,7 @@ static unsigned sides_of(const json_t *join, json_t *e)
 	return s.read;
 }
 
-/* Whether each operand of a comparison reads another input of the join. */
+/* Returns whether the operands of a comparison read different inputs of the join. */
 static bool compares_inputs(const json_t *join, const json_t *e)
 {
 	if (!ast_is(e, "COMPARISON"))
@@ -86,7 +86,7 @@ static bool is_range(const json_t *e)
 	       str_starts(str_of(ast_type(e)), "COMPARE_GREATERTHAN");
 }
 
-/* The conjuncts of the condition, with each BETWEEN as two comparisons. */
+/* Returns the conjuncts of the condition, with each BETWEEN as two comparisons. */
 static json_t *split_condition(const json_t *join)
 {
 	_cleanup_json_ json_t *given = json_array();

@@ -1,5 +1,5 @@
-/* DuckDB takes two interval constants for the same expression if they are equal at 30 days a month. It then computes only one of
- * day + 1 month and day + 30 days. So a call with months gets a form that no call with days has. */
+/* DuckDB treats two interval constants as the same expression if they are equal at 30 days a month. It then computes only one of day + 1 month and
+ * day + 30 days. So a call with months gets a form that no call with days has. */
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
@@ -23,7 +23,7 @@ static const struct {
 /* DuckDB has a second name for + and -, which costs nothing. */
 static const struct arithmetic {
 	const char *sign, *name;
-	bool scales; /* one interval among the operands makes the result an interval */
+	bool scales; /* One interval operand makes the result an interval. */
 } operators[] = {
 	{ "+", "add", false },
 	{ "-", "subtract", false },
@@ -54,7 +54,7 @@ static int stop_at_month_unit(void *arg, json_t *node, struct err *err)
 	         strcasestr(text, "year"));
 }
 
-/* Which interval an expression gives. It looks at few levels, because each call of a long formula asks again.
+/* Returns the kind of interval that an expression yields. The depth is small, because this runs for each call of a long formula.
  * NOLINTNEXTLINE(misc-no-recursion): limited by depth */
 static enum interval interval_of(const json_t *e, int depth)
 {

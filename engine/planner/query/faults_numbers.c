@@ -9,8 +9,9 @@
 #include "lib/data/json.h"
 
 struct numbers {
-	json_t *columns; /* "relation.column" and "CTE.column" whose value comes from a row number */
-	const json_t *from; /* of the SELECT at hand */
+	/* The set of "relation.column" and "CTE.column" derived from a row number. */
+	json_t *columns;
+	const json_t *from; /* The FROM clause of the current SELECT. */
 	bool has_cte, is_computed;
 };
 

@@ -1,11 +1,11 @@
-/* What the files of faults.h share. */
+/* The functions that the faults*.c files share. */
 #pragma once
 
 #include <stdbool.h>
 
 #include "engine/planner/query/faults.h"
 
-/* An expression with the value and the alias of e, into which DuckDB's optimizer does not look. */
+/* Returns an expression with the value and the alias of e, which is opaque to DuckDB's optimizer. */
 json_t *plan_faults_hide(json_t *e);
 int plan_faults_count_null_tests(json_t *tree);
 
@@ -14,7 +14,7 @@ json_t *plan_faults_repeat_null_tests(const json_t *join);
 json_t *plan_faults_limit_ranges(const json_t *join);
 
 bool plan_faults_computes_from_numbers(json_t *tree);
-/* For row_number(): the running count that equals it. NULL for any other node. */
+/* Returns the running count that equals a row_number(), or NULL for any other node. */
 json_t *plan_faults_count_instead(json_t *e);
 
 /* A window whose frame counts months needs an ORDER BY that no window with days has. The second function returns it as a new array. */

@@ -28,7 +28,7 @@ static size_t distinct_counts_in(json_t *tree)
 	return n;
 }
 
-/* Returns the comparison of min and max that tells whether a group has several values, or NULL if e asks something else.
+/* Returns the comparison of min and max that tests whether a group has several values, or NULL if e is another condition.
  * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static json_t *by_extremes(const void *arg, json_t *e)
 {

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* This key of a SELECT says that its QUALIFY only fails a write that marks a row twice. Its value is the message. */
+/* This key of a SELECT declares that its QUALIFY only fails a write that marks a row twice. Its value is the message. */
 #define PLAN_MARKS_ONCE "marks_once"
 
 /* Returns a new reference, which shares the unchanged nodes of `tree`. `output` is the task's, or NULL. A single writer sees all marks,

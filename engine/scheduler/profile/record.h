@@ -1,6 +1,6 @@
-/* What a query has waited for and used. Its profile shows this record; the audit log and the history show the sum over a statement.
+/* The waits and resource usage of a query. Its profile shows this record; the audit log and the history show the sum over a statement.
  *
- * A plain value that starts zeroed. Thread: the query's. */
+ * A record is a plain value that starts zeroed. Thread: the query's. */
 #pragma once
 
 #include <stdint.h>
@@ -10,7 +10,7 @@
 #include "engine/scheduler/admit/wait.h"
 
 enum { PROFILE_TABLES_BYTES = 1024 };
-/* Ordered by the work that a hit saves. */
+/* The caches, ordered by the work that a hit saves. */
 enum profile_cache {
 	PROFILE_NO_CACHE,
 	PROFILE_PLAN_CACHE,
@@ -18,7 +18,7 @@ enum profile_cache {
 	PROFILE_RESULT_CACHE
 };
 
-/* Why the result cache did not answer a query. A later reason replaces an earlier one. */
+/* The reasons for a miss in the result cache. A later reason replaces an earlier one. */
 #define PROFILE_MISSES(X)                    \
 	X(NONE, "")                          \
 	X(ABSENT, "not stored")              \
@@ -43,18 +43,19 @@ enum profile_miss {
 };
 
 struct profile_record {
-	char group[64]; /* "": it never reached the queue */
+	char group[64]; /* The resource group, or "" if the query never reached the queue. */
 	int64_t wait_us, longest_wait_us;
-	enum admit_wait wait; /* the reason for the longest */
+	enum admit_wait wait; /* The reason for the longest wait. */
 	int64_t cpu_ms, spill_bytes, scan_bytes, remote_bytes;
-	int64_t mem_bytes;          /* of its largest task */
-	int64_t cpu_cost, mem_cost; /* the planner's estimates */
+	int64_t mem_bytes;          /* The memory of the query's largest task. */
+	int64_t cpu_cost, mem_cost; /* The planner's estimates. */
 	int64_t retries;
 	enum profile_cache cache;
 	enum profile_miss miss;
 	double cost;
-	uint64_t digest;                   /* of its text without literals */
-	char tables[PROFILE_TABLES_BYTES]; /* "db.a,db.b"; ends in "..." if some do not fit */
+	uint64_t digest; /* A digest of the query's text without literals. */
+	/* A list such as "db.a,db.b". It ends in "..." if some names do not fit. */
+	char tables[PROFILE_TABLES_BYTES];
 };
 
 void profile_record_wait(struct profile_record *r, enum admit_wait why, int64_t us);

@@ -73,7 +73,8 @@ static int run_singly(struct batch *b, struct str *rest, size_t n)
 	return 0;
 }
 
-/* A statement that ends with an SQL error has written nothing. A cancelled or rolled back one must not go on. */
+/* A statement that ends with an SQL error has written nothing, so its rows can be retried singly. A batch that was cancelled or rolled back must
+ * stop. */
 static bool may_be_caused_by_a_row(int rc)
 {
 	static const int others[] = { 1205, 1213, 1317, 3024 };

@@ -48,7 +48,7 @@ int flight_transaction_end(struct flight_request *r, struct str request)
 	if (action != COMMIT && action != ROLLBACK)
 		return err_set(r->err, -EINVAL, "EndTransaction must specify commit or rollback");
 	const int rc = flight_run(r, str_of(action == COMMIT ? "COMMIT" : "ROLLBACK"), true, NULL);
-	/* A statement that was cancelled or denied has not ended it. A later COMMIT must not store its writes. */
+	/* A cancelled or denied statement leaves the transaction open. A later COMMIT must not store its writes. */
 	if (sql_session_in_transaction(s->sql))
 		sql_session_kill(s->sql, true);
 	/* After an error ADBC begins no new transaction, so the statements that it has prepared would commit at once. */

@@ -49,7 +49,7 @@ int sql_call_boolean(const struct sql_call *call, const char *name, bool *ret, s
 	               : err_set(err, SQL_ERR(1064), "%s must be true or false", name);
 }
 
-/* of_time: an expression over the argument as it was given, and as the DATETIME t. */
+/* Evaluates `of_time`, an expression over the argument as `given` and as the DATETIME `t`. */
 static int evaluate_time(struct sql_session *s, const char *of_time, const char *given,
                          int64_t *ret, struct err *err)
 {

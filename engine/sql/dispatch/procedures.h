@@ -7,12 +7,12 @@
 #include "engine/parser/grammar/procedure.h"
 #include "engine/sql/query/external/lake.h"
 
-/* Privileges and policies have been checked. */
+/* A call of a procedure whose privileges and policies have been checked. */
 struct sql_call {
 	struct sql_session *session;
 	const struct sql_statement *statement;
 	struct sql_external
-		*target; /* The Iceberg table, open as it is now. KILL ends its waits. */
+		*target; /* The Iceberg table in its latest state. KILL ends its waits. */
 	struct sql_sink *sink;
 };
 

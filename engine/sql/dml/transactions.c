@@ -33,7 +33,7 @@ static int commit(struct sql_session *s, struct err *err)
 	return rc;
 }
 
-/* It has an audit line of its own, because the statement that causes it may still fail. */
+/* An implicit commit has its own audit record, because the statement that causes it may still fail. */
 int sql_transaction_commit(struct sql_session *s, struct err *err)
 {
 	const bool wrote = s->txn.parts.n > 0;
@@ -60,7 +60,7 @@ static bool changes_rows(const struct sql_statement *st)
 	return st->kind >= SQL_STATEMENT_INSERT && st->kind <= SQL_STATEMENT_MERGE;
 }
 
-/* DDL takes effect at once, and commits what was written before it, as in MySQL. */
+/* DDL takes effect at once, and commits the earlier writes, as in MySQL. */
 static bool is_definition(const struct sql_statement *st)
 {
 	return (st->kind >= SQL_STATEMENT_CREATE_DATABASE &&
@@ -98,7 +98,7 @@ static bool is_read_only(struct sql_session *s)
 	                      : sql_session_bool(s, "transaction_read_only");
 }
 
-/* Gives up a driver's transaction that has written nothing, so that the session sees later commits. */
+/* Ends a driver's transaction that has written nothing, so that the session sees later commits. */
 static void release_if_empty(struct sql_txn *t)
 {
 	if (!t->implicit || t->parts.n)
@@ -248,7 +248,7 @@ int sql_run_savepoint(struct sql_session *s, const struct sql_statement *st, str
 	return sink->ok(sink, 0, NULL, err);
 }
 
-/* The rest of the transaction has been rolled back. */
+/* Fails if some writes had already committed. The rest of the transaction has been rolled back. */
 static int report_rollback(int64_t committed, struct sql_sink *sink, struct err *err)
 {
 	if (committed <= 0)
@@ -260,7 +260,7 @@ static int report_rollback(int64_t committed, struct sql_sink *sink, struct err 
 	               (long long)committed);
 }
 
-/* Also ROLLBACK TO, which keeps the savepoint itself. Both remove the later ones. */
+/* Runs RELEASE SAVEPOINT, or ROLLBACK TO, which keeps the savepoint itself. Both remove the later savepoints. */
 int sql_run_release(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                     struct err *err)
 {

@@ -68,7 +68,7 @@ static int limit_partitions(const struct job *j)
 }
 
 /* == a batch ================================================================================================= */
-/* Any other files would duplicate or lose rows. */
+/* Checks that the query reads the batch's files. Any other files would duplicate or lose rows. */
 static int check_files(struct plan_query *bound, void *query, struct err *err)
 {
 	const struct sql_query *q = query;

@@ -25,7 +25,7 @@ enum {
 
 struct table {
 	char *db, *name;
-	/* These times are on the monotonic clock. No write brings a compaction before rests_ms. */
+	/* These times are on the monotonic clock. No write starts a compaction before rests_ms. */
 	int64_t compact_ms, rests_ms, expire_ms;
 };
 
@@ -123,7 +123,7 @@ static int open_table(struct sql_lake_upkeep *u, struct sql_external *x)
 	return sql_external_result(x, lake_open(u->server->lake, &x->m, &name, &x->table));
 }
 
-/* Does one piece of work that is due. Returns whether the table is still to be maintained. */
+/* Runs one compaction or expiry that is due. Returns whether the table still needs maintenance. */
 static bool visit(struct sql_lake_upkeep *u, struct table *t, bool compacts)
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;

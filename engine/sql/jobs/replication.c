@@ -14,16 +14,16 @@
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
-enum { RESERVED_PERCENT = 10 }; /* A rise leaves this share of each disk free. */
+enum { RESERVED_PERCENT = 10 }; /* An increase leaves this share of each disk free. */
 
 struct disk {
 	int64_t node, free;
 };
 
 struct survey {
-	struct disk *disks; /* One for each BE that stays. */
+	struct disk *disks; /* One entry for each BE that is not being decommissioned. */
 	size_t n;
-	int most;        /* The highest number that a table can get. */
+	int most;        /* The highest replication_num that a table can get. */
 	json_t *changes; /* The payloads of alter_table. */
 };
 

@@ -1,7 +1,7 @@
 /* Raises the replication_num of tables whose owner chose none, as BEs are added. Thread: any.
  *
- * A rise first records its goal in the table, so that the mover adds the replicas. The number follows once they exist, so a pending
- * rise makes no tablet unhealthy. */
+ * An increase first records its goal in the table, so that the tablet mover adds the replicas. The number changes once they exist, so a pending
+ * increase makes no tablet unhealthy. */
 #pragma once
 
 #include "engine/sql/session/query.h"

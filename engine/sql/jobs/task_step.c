@@ -3,7 +3,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/parser/grammar/procedure.h"
 
-/* Not the forms that change only the table's definition. */
+/* Returns false for the forms of ALTER TABLE that change only the table's definition. */
 static bool alters_data(const struct sql_statement *st)
 {
 	return st->compact || st->truncate || st->swap || st->names.n || st->where.p;

@@ -1,4 +1,4 @@
-/* Which statements a task can run, and how it resumes after an interruption in each. Thread: any. */
+/* Classifies statements by whether a task can run them, and by how it resumes after an interruption. Thread: any. */
 #ifndef ROOST_ENGINE_SQL_JOBS_TASK_STEP_H
 #define ROOST_ENGINE_SQL_JOBS_TASK_STEP_H
 
@@ -12,7 +12,7 @@ enum sql_step_kind {
 	SQL_STEP_UNSAFE, /* It leaves no record, and is never repeated. */
 };
 
-/* db: the session's database. */
+/* `db` is the session's database. */
 enum sql_step_kind sql_task_step_kind(const struct sql_statement *st, const char *db);
 
 #endif

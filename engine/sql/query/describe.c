@@ -1,4 +1,4 @@
-/* What a query's columns are, and views as queries inside another. */
+/* Describes a query's columns, and gives the binder its tables and views. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -95,7 +95,7 @@ static int may_read(void *query, const char *db, const char *name, struct err *e
 	return sql_may_read(cx->session, db, name, err);
 }
 
-/* A session's first temporary table changes its keys. */
+/* A session's first temporary table changes its cache keys. */
 static char *find_temporary(void *query, const char *db, const char *name)
 {
 	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
@@ -147,7 +147,7 @@ static int source_table(const struct sql_query *q, const struct sql_source *sour
 	return 0;
 }
 
-/* Under the read lock. */
+/* The caller holds the catalog's read lock. */
 static int copy_seen(const struct sql_query *q, const struct meta_table *t,
                      const struct sql_subset *subset, struct plan_table **ret, struct err *err)
 {
@@ -192,7 +192,7 @@ static int find_seen(const struct sql_query *q, const char *db, const char *name
 	rc = named_table(q->cx->server, db, name, ret, err);
 	if (rc < 0)
 		return rc;
-	plan_table_free(TAKE_PTR(*ret)); /* it was created just now */
+	plan_table_free(TAKE_PTR(*ret)); /* The table was created meanwhile. */
 	return find_seen(q, db, name, subset, ret, err);
 }
 
@@ -302,7 +302,7 @@ static char *compute(void *query, json_t *constant)
 	_cleanup_json_ json_t *inputs = json_array(), *tree = ast_new_statement(ast_new_select(
 							      json_pack("[o]", value), NULL, NULL));
 	autofree char *sql = NULL, *text = NULL;
-	struct err err = ERR_INIT; /* the query fails by itself */
+	struct err err = ERR_INIT; /* The query reports the error when it runs. */
 	if (exec_deparse(parser, tree, &sql, &err) < 0 ||
 	    exec_count(parser, inputs, sql, &text, &err) < 0)
 		return NULL;
@@ -340,7 +340,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	return catalog;
 }
 
-/* The catalog without one view: what it is made of cannot be itself. */
+/* A catalog that rejects one view, so that the view's definition cannot refer to itself. */
 struct others {
 	struct bind_catalog all;
 	const char *db, *name;
@@ -371,8 +371,8 @@ static json_t *tables_of(const struct plan_query *q)
 	return ddl;
 }
 
-/* The binder's type. Integers keep DuckDB's width, which earlier releases gave them, except that its sum of 128 bits is a BIGINT.
- * A decimal is limited to what a column can hold, and NULL becomes a string. malloc'd. */
+/* Returns the binder's type as a new string. Integers keep DuckDB's width, as in earlier releases, except that a 128-bit sum is a BIGINT. A
+ * decimal is limited to what a column can hold, and NULL becomes a string. */
 static char *type_of(const json_t *column, struct types_type bound)
 {
 	const char *type = data_get_str(column, "type");
@@ -458,7 +458,7 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	struct others others = { sql_query_catalog(&q), db, name };
 	struct bind_catalog catalog = others.all;
 	catalog.sketches = true;
-	catalog.protect = NULL; /* no policy changes a type */
+	catalog.protect = NULL; /* No policy changes a type. */
 	catalog.overflow = cx->overflow;
 	catalog.fitting = cx->fitting;
 	if (name) {

@@ -5,7 +5,7 @@
 #include "engine/parser/ast/ast.h"
 
 #define PREFIX "roost_"
-#define DIVIDE "divide_" /* followed by a scale */
+#define DIVIDE "divide_" /* A scale follows this prefix. */
 
 /* The executor's functions at level 20. Any other is new, so this list never changes. */
 static const char AT_20[] =

@@ -14,7 +14,7 @@
 
 struct column {
 	const char *name;
-	size_t at; /* in the query's select list */
+	size_t at; /* The position in the query's select list. */
 	struct err *err;
 };
 
@@ -23,7 +23,7 @@ static int check_text(const struct column *c, struct str literal)
 	const double half_cent = 0.005;
 	double given = 0, shown = 0;
 	if (!types_real_of(literal, &given) || fabs(given) > FLT_MAX)
-		return 0; /* the conversion reports it */
+		return 0; /* The conversion reports this error. */
 	const float stored = (float)given;
 	char text[XCHG_VALUE_TEXT];
 	const char *end = xchg_value_text(&(struct xchg_column){ .type = XCHG_FLOAT },
@@ -37,7 +37,7 @@ static int check_text(const struct column *c, struct str literal)
 	               c->name, STR_ARG(literal), STR_ARG(returned));
 }
 
-/* cell: that of a packed list, or NULL. */
+/* `cell` is the entry of a packed VALUES list, or NULL. */
 static int check_value(const struct column *c, const json_t *e, const json_t *cell)
 {
 	if (ast_arg_count(e) == 1 && data_is(e, "function_name", "-"))
@@ -63,7 +63,7 @@ static int check_list(const struct column *c, const json_t *list)
 	return 0;
 }
 
-/* The position of the column that a SELECT copies from all rows of its only derived table; SIZE_MAX if it does not. */
+/* Returns the position of the column that a SELECT copies from all rows of its only derived table, or SIZE_MAX if it copies none. */
 static size_t copied_column(const json_t *select, size_t at)
 {
 	const json_t *items = json_object_get(select, "select_list"),

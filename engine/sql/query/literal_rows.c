@@ -37,7 +37,7 @@ struct conversion {
 	const struct sql_literal_insert *in;
 	struct column *columns;
 	size_t n, rows;
-	size_t room;             /* The bytes that further columns may take. */
+	size_t room;             /* The number of bytes that further columns may take. */
 	struct column *numbered; /* The column that needs AUTO_INCREMENT values, or NULL. */
 	struct buf unescaped;
 	char now[CLOCK_RFC3339_MAX];
@@ -65,7 +65,7 @@ static size_t position_of(const struct sql_literal_insert *in, size_t at, const 
 	return OMITTED;
 }
 
-/* The value of now(), which has the session's time zone. */
+/* Sets c->now to the value of now(), in the session's time zone. */
 static bool read_clock(struct conversion *c)
 {
 	const struct sql_query_context *cx = c->in->cx;
@@ -163,7 +163,7 @@ static bool add_value(struct conversion *c, struct column *column, size_t row)
 	       (!is_default || column->target.rounded == rounded);
 }
 
-/* Returns true if no row gives the AUTO_INCREMENT column a value. Rows of which only some do are not converted. */
+/* Returns true if no row gives the AUTO_INCREMENT column a value. If only some rows do, the statement is not converted. */
 static bool needs_ids(const struct conversion *c, const struct column *column)
 {
 	bool is_blank = json_object_get(column->described, "numbered") != NULL;

@@ -41,7 +41,7 @@ void sql_literal_target_init(struct sql_literal_target *t, const char *type, con
 }
 
 struct number {
-	size_t digits; /* before the exponent */
+	size_t digits; /* The number of digits before the exponent. */
 	bool has_point, has_exponent, is_zero;
 };
 
@@ -134,7 +134,7 @@ static bool put_boolean(struct qp_cell cell, struct buf *out)
 	       buf_add(out, &truth, sizeof(truth)) == 0;
 }
 
-/* The text is a prefix of the pattern that ends with the day, the second or a digit of the fraction. */
+/* Returns whether the text is a prefix of the pattern that ends with the day, the second or a digit of the fraction. */
 static bool is_iso_time(struct str text, bool has_clock)
 {
 	static const char pattern[] = "0000-00-00 00:00:00.000000";
@@ -174,7 +174,7 @@ static bool is_text(struct str s)
 	return is_ascii || valid;
 }
 
-/* A number is stored as it prints, so it must be written that way. */
+/* A string column stores a number in its printed form, so the literal must have that form. */
 static bool prints_as_written(struct qp_cell cell)
 {
 	struct number n;

@@ -10,7 +10,7 @@
 struct sql_literal_target {
 	struct xchg_column column; /* Its type is XCHG_NULL if no literal converts to it. */
 	size_t width;
-	size_t max_bytes; /* A string may have so many bytes; 0 if there is no limit. */
+	size_t max_bytes; /* The maximum length of a string, or 0 for no limit. */
 	__int128 min, max;
 	size_t rounded; /* The number of values that have lost decimal places. */
 };

@@ -62,8 +62,9 @@ void sql_query_free(struct sql_query *q)
 	sql_parameters_clear(&q->parameters);
 	sql_plan_drop(q->generic);
 	json_decref(q->took);
+	/* The tree took a hundred times the text's size, in small allocations. */
 	if (large)
-		mem_trim(); /* its tree was a hundred times its text, in many small pieces */
+		mem_trim();
 }
 
 /* == plan ==================================================================================================== */
@@ -138,7 +139,7 @@ static bool sink_cancelled(void *arg)
 struct execution {
 	struct str sql;
 	char id[RPC_ID_LEN + 1];
-	struct deadline by; /* zero: the next run sets it */
+	struct deadline by; /* If it is zero, the next run sets it. */
 	json_t **ret_answer;
 };
 
@@ -211,7 +212,7 @@ static int attempt(struct sql_query *q, struct execution *x, bool first)
 	if (rc != 0 || q->in_trial)
 		return rc;
 
-	if (q->refused || q->unmerged) /* the tests' engine fixture looks for this */
+	if (q->refused || q->unmerged) /* The tests' engine fixture looks for this line. */
 		log_warn("query=%s event=%s_succeeded", q->cx->query_id,
 		         q->refused ? "whole" : "unmerged");
 	meta_reader_end(&q->reader);
@@ -236,7 +237,7 @@ static int repeat(struct sql_query *q, struct execution *x, bool first)
 		if (q->retry.overflow & ~before & BIND_WIDENS_DECIMALS &&
 		    sql_query_find_fitting(q) < 0)
 			return q->err->code;
-		/* The last attempt's output is being deleted under its ID. An unload finds its files by the first half. */
+		/* The previous attempt's output is being deleted under its ID. The first half stays, since an unload finds its files by it. */
 		fd_random_hex(x->id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
 	}
 }
@@ -308,7 +309,7 @@ static int run_select(struct sql_query *q, struct str sql)
 	rc = rows ? send_rows(q, rows) : sql_query_execute(q, sql, q->cx->query_id, NULL);
 	if (rc < 0 || q->attempt.planned || q->attempt.dag->cached.postponed)
 		return rc;
-	if (q->attempt.dag->cached.deferred) { /* its next run must look at the cache again */
+	if (q->attempt.dag->cached.deferred) { /* The next run must check the query cache again. */
 		sql_refiner_offer(q->cx, sql, q->attempt.dag->cached.family);
 		return rc;
 	}

@@ -19,7 +19,7 @@
 
 enum { REPLAN_AFTER_MS = 20 };
 
-/* Compute nodes on which it has a slot; while it has none of any, all may be planned for. */
+/* Returns whether the plan may use the node. An admitted query may use only the CNs on which it has a slot. */
 static bool is_granted(const struct sql_query *q, const struct cluster_node *node,
                        const int64_t *granted, size_t n)
 {
@@ -41,7 +41,7 @@ static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
 	return granted;
 }
 
-/* Whether it reads FILES() or external tables, and no shared-data table. */
+/* Returns whether BEs or CNs can run the query: it reads FILES() or external tables, and no shared-data table. */
 static bool runs_on_either(const struct sql_query *q)
 {
 	bool files = false;
@@ -54,7 +54,7 @@ static bool runs_on_either(const struct sql_query *q)
 	return files;
 }
 
-/* BEs stand in for CNs: all of them for external files while there is no CN, or those that the queue has lent to the query. */
+/* Lets BEs replace CNs: all BEs for external files while there is no CN, or those that the queue has lent to the query. */
 static void use_backends(struct sql_query *q)
 {
 	struct sql_attempt *a = &q->attempt;
@@ -65,7 +65,7 @@ static void use_backends(struct sql_query *q)
 		a->on_backends &= a->nodes[i].role == META_BE;
 	if (!a->on_backends)
 		return;
-	/* Each stands there twice: rows go to tablets from backends alone. */
+	/* Each BE is listed in both roles, because only BEs send rows to tablets. */
 	a->nodes = xreallocarray(a->nodes, 2 * n + 1, sizeof(*a->nodes));
 	for (size_t i = 0; i < n; i++) {
 		if (borrowed && !admit_holds_node(q->ticket, a->nodes[i].id))
@@ -82,7 +82,7 @@ static int find_warehouse(struct sql_query *q, struct err *err)
 	                         &q->warehouse, err);
 }
 
-/* The planner splits scans by their size for a node with unknown threads. One that may download whole files needs that. */
+/* For a node whose threads are unknown, the planner splits scans by size. A node that may download whole files needs such splits. */
 static struct coord_node node_of(const struct cluster_node *from)
 {
 	const unsigned threads = conf_sizes_for(from->cpu_cores, from->mem_limit).threads;
@@ -134,12 +134,12 @@ void sql_query_list_nodes(struct sql_query *q)
 		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
 	}
 	free(all);
-	q->least_cn_memory = MIN(q->least_cn_memory, q->node_memory); /* BEs may stand in */
+	q->least_cn_memory = MIN(q->least_cn_memory, q->node_memory); /* BEs may replace CNs. */
 	use_backends(q);
 	sql_query_narrow(q);
 }
 
-/* The nodes of that role on which a task of the plan runs; at most one for each node of the plan. */
+/* Stores the IDs of the nodes of that role that run a task of the plan, and returns their number. */
 static size_t planned_on(const struct coord_dag *d, enum meta_role role, int64_t *out)
 {
 	size_t n = 0;
@@ -155,7 +155,7 @@ static size_t planned_on(const struct coord_dag *d, enum meta_role role, int64_t
 	return n;
 }
 
-/* The backends on which it runs, each once; also those that stand in for compute nodes. */
+/* Stores the distinct IDs of the plan's BEs, including those that replace CNs, and returns their number. */
 static size_t backends(const struct sql_query *q, int64_t *out)
 {
 	size_t n = planned_on(q->attempt.dag, META_BE, out), kept = n;
@@ -188,7 +188,7 @@ static void end_wait(struct sql_query *q, enum admit_wait why, int64_t from_us)
 		q->cx->session->pending = false;
 }
 
-/* Whether the first CN has come, or the last one has left, since the query was planned. */
+/* Returns whether the first CN has joined, or the last one has left, since the query was planned. */
 static bool waits_for_wrong_role(const struct sql_query *q)
 {
 	size_t n = 0;
@@ -246,7 +246,7 @@ static void add_comment(const struct sql_session *s, struct buf *text)
 	(void)buf_addf(text, "%.*s%s", (int)len, comment, comment[len] ? "... */\n" : "");
 }
 
-/* Without a ticket after success, the query has to be planned again. */
+/* Waits in the queue. If it returns 0 without a ticket, the query must be planned again. */
 static int enter(struct sql_query *q, struct str sql, struct deadline by, enum admit_wait *ret_wait)
 {
 	autofree int64_t *be = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*be));
@@ -280,7 +280,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by, enum a
 	return waiter.replan ? 0 : rc;
 }
 
-/* Whether it was given the compute nodes that it was planned for. */
+/* Returns whether the query was granted the CNs that it was planned for. */
 static bool is_as_planned(const struct sql_query *q)
 {
 	size_t n, n_granted;
@@ -292,11 +292,11 @@ static bool is_as_planned(const struct sql_query *q)
 		if (!is_granted(q, &node, granted, n_granted))
 			return false;
 	}
-	return n_granted <= n || !count_owners(q); /* a new CN owns files too */
+	return n_granted <= n || !count_owners(q); /* A new CN owns files too. */
 }
 
-/* Any CN can run a plan that is one task on a CN. Under load most queries get another than they asked for, and planning twice
- * would make the FE the limit. */
+/* Any CN can run a single-task plan. Under load most queries are granted a different CN than they requested, and planning twice would make the FE
+ * the bottleneck. */
 static void follow_grant(struct sql_query *q)
 {
 	struct coord_dag *d = q->attempt.dag;
@@ -336,7 +336,7 @@ static bool has_current_definitions(struct sql_query *q)
 	       sql_dependencies_hold(all, sql_query_resolver(q), NULL);
 }
 
-/* After a wait: whether planning again would see the same. */
+/* Returns whether the plan's tables, definitions and BEs are unchanged after the wait. */
 static bool is_current(struct sql_query *q, int64_t waited_ms)
 {
 	const struct coord_dag *d = q->attempt.dag;

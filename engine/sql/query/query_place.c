@@ -72,13 +72,14 @@ static int place(struct sql_query *q, size_t width)
 	return 0;
 }
 
-/* Groups leave a node as values, and merging millions of those costs many times more than one CN needs on its codes. */
+/* A shuffle decodes the group keys, and merging millions of decoded groups costs many times more than aggregating their dictionary codes on one
+ * CN. */
 static int place_on_one_cn(struct sql_query *q)
 {
 	const int rc = place(q, 1);
 	if (rc == 0 && !sql_query_aggregates_in_scan(q))
 		return place(q, 0);
-	q->scan_width = 1; /* for the cached plan */
+	q->scan_width = 1; /* The cached plan records this width. */
 	return rc;
 }
 

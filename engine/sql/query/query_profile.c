@@ -37,7 +37,7 @@ void sql_query_progress(void *arg, const size_t *done, size_t n_stages)
 	profile_progress(p, &q->watch, done, n_stages);
 }
 
-/* Reading the session's prices would slow down a lookup, which costs next to nothing. */
+/* A cheap query costs 0, since reading the session's prices would slow down a lookup. */
 static double cost_of(struct sql_query *q)
 {
 	enum { LEAST_US = 10000 };

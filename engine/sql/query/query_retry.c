@@ -1,4 +1,4 @@
-/* Why an attempt of a query has failed, and what the next one does differently. session/retry.c has the limits. */
+/* Finds the cause of a failed attempt, and adapts the next attempt. session/retry.c has the limits. */
 #include "engine/scheduler/admit/admit.h"
 #include "engine/common/exec/row_checks.h"
 #include "engine/scheduler/coord/coord.h"
@@ -31,13 +31,13 @@ static int stop_at_join_or_limit(void *arg, json_t *node, struct err *err)
 	         data_is(node, "type", "LIMIT_MODIFIER"));
 }
 
-/* Whether the plan decides for which rows an expression is evaluated. A cached plan has no tree that could disprove it. */
+/* Returns whether the plan decides for which rows an expression is evaluated. A cached plan has no tree that could disprove it. */
 static bool may_compute_extra_rows(const struct sql_attempt *a)
 {
 	return !a->bound || ast_walk(a->bound->node, stop_at_join_or_limit, NULL, NULL) < 0;
 }
 
-/* Whether the user's own statement, run on a single node, may not fail as the planner's statements did. */
+/* Returns whether the original statement might succeed on a single node, where the generated statements have failed. */
 static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 {
 	const struct sql_attempt *a = &q->attempt;
@@ -46,7 +46,7 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	if (q->single_node || !d->n_stages ||
 	    (d->stages[d->n_stages - 1].n_tasks != 1 && d->cost.values >= PLAN_ONE_NODE_VALUES))
 		return false;
-	/* These compute more than the statement asks for. */
+	/* These optimizations compute more than the statement asks for. */
 	if (d->cached.ranges || a->views.used || sql_query_aggregates_in_scan(q))
 		return true;
 	return d->stages[0].sql && !d->stages[0].ast && !(a->planned && a->planned->generic) &&
@@ -61,7 +61,7 @@ static bool may_blame_hidden_row(const struct sql_query *q, int rc, enum rpc_cau
 	       rc != SQL_ERR(3024) && (general == RPC_CAUSE_NONE || general == RPC_CAUSE_OVERFLOW);
 }
 
-/* Merging may have moved a condition ahead of the filter that protects it. Nothing else that it does can cause an overflow. */
+/* View merging may have moved a condition ahead of the filter that protects it. It cannot cause an overflow in any other way. */
 static bool may_blame_merge(const struct sql_query *q, enum rpc_cause cause)
 {
 	const struct coord_dag *d = q->attempt.dag;

@@ -1,4 +1,4 @@
-/* An exchange file that travels inside a message. Thread: that of the writer. */
+/* An exchange file that is embedded in a message. Thread: the writer's. */
 #pragma once
 
 #include "engine/common/exchange/format.h"

@@ -1,4 +1,4 @@
-/* What `autocommit = 0` means for a session. Drivers send it by default, and some clients of StarRocks never commit afterwards.
+/* Defines the meaning of `autocommit = 0` for a session. Drivers send it by default, and some clients of StarRocks never commit afterwards.
  *
  * Thread: the session's. */
 #ifndef ROOST_ENGINE_SQL_SESSION_DRIVER_H

@@ -23,7 +23,7 @@ enum {
 struct run {
 	const struct sql_txn_part *last;
 	VEC(size_t) places; /* Their indexes among the parts, in descending order. */
-	json_t *pieces;     /* Their files, oldest first. */
+	json_t *pieces;     /* Their rowsets or objects, oldest first. */
 	meta_files files;
 	bool changes, broad, deletes;
 };
@@ -94,7 +94,7 @@ static int copy_run(struct sql_session *s, const struct run *r, struct sql_txn *
 	char id[SQL_QUERY_ID];
 	const struct sql_query_context of_session = sql_session_write_context(s);
 	struct sql_query_context cx = sql_query_sibling(&of_session, id);
-	cx.session = NULL; /* It needs no privilege, because it reveals no row. */
+	cx.session = NULL; /* The copy needs no privilege, because it reveals no row. */
 	cx.binding = NULL;
 	cx.txn = into;
 	cx.modes = 0;

@@ -15,7 +15,7 @@
 
 struct check {
 	char *db;
-	json_t *columns; /* The table's definitions, if one of them is new. */
+	json_t *columns; /* The table's column definitions, if a generated column is new. */
 	json_t *names;   /* The new generated columns. */
 	meta_files files;
 	const char *column, *probe;
@@ -102,7 +102,7 @@ static int check_column(struct sql_query_context cx, int64_t table, struct check
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	autofree char *probe = NULL, *unused = NULL;
 	cx.db = c->db;
-	cx.session = NULL; /* It needs no privilege, because it reveals no row. */
+	cx.session = NULL; /* The probe needs no privilege, because it reveals no row. */
 	cx.txn = NULL;
 	cx.modes = SQL_MODE_STRICT;
 	if (probe_of(&cx, c->columns, c->column, &probe, err) < 0)

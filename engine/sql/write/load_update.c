@@ -73,7 +73,7 @@ char *sql_cast_type(const char *type, const char *declared)
 	return xstrdup(sketch == TYPES_PERCENTILE ? "ARRAY<DOUBLE>" : "ARRAY<BIGINT>");
 }
 
-/* The value of a column that the load omits, for a new key. */
+/* Appends the value that a new key gets for a column that the load omits. */
 static void add_default(struct buf *b, const json_t *column, int64_t first_id)
 {
 	const char *text = data_get_str(column, "default"), *type = data_text(column, "type");
@@ -112,7 +112,7 @@ static int64_t loaded_rows(const struct sql_loaded *l)
 	return rows;
 }
 
-/* One AUTO_INCREMENT value for each row, since any of them may have a new key. */
+/* Reserves one AUTO_INCREMENT value for each row, since any of them may have a new key. */
 static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct sql_loaded *l,
                     int64_t *ret, struct err *err)
 {
@@ -123,19 +123,21 @@ static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct
 	return 0;
 }
 
-struct completion { /* the query that completes the loaded rows */
+struct completion { /* The query that completes the loaded rows. */
 	struct sql_loaded loaded;
 	const char *condition;
-	int64_t schema;   /* with which the transaction began; the loaded rows are read by name */
-	int64_t first_id; /* of the last attempt, if the load omits an AUTO_INCREMENT column */
+	/* The schema at the transaction's start. The loaded rows are read by name. */
+	int64_t schema;
+	/* The last attempt's first AUTO_INCREMENT value, if the load omits that column. */
+	int64_t first_id;
 	bool prepared;
-	bool strict;  /* A prepared load is not, because it must commit. */
-	bool checked; /* When it was prepared, no new key lacked a required value. */
+	bool strict;  /* A prepared load is never strict, because it must commit. */
+	bool checked; /* No new key lacked a required value when the load was prepared. */
 	char *db, *table;
 	struct buf query;
 };
 
-/* A column that is NULL only where the join finds no row. */
+/* Returns a column that is NULL only where the join finds no row. */
 static const char *never_null(const struct meta_table *t)
 {
 	const char *name = t->columns->name;
@@ -144,7 +146,7 @@ static const char *never_null(const struct meta_table *t)
 	return name;
 }
 
-/* The first column that a new key needs and the load lacks, or NULL. */
+/* Returns the first column that a new key needs and the load lacks, or NULL. */
 static const char *lacking_column(const struct meta_table *t, const struct sql_loaded *l)
 {
 	for (const struct meta_column *c = t->columns; c < t->columns + t->n_columns; c++)
@@ -179,7 +181,7 @@ static void add_adds_key(struct buf *out, const struct meta_table *t, const stru
 	(void)buf_addc(out, ')');
 }
 
-/* FROM and WHERE: the loaded rows that apply, each with the stored row of its key. */
+/* Appends FROM and WHERE, which join each applicable loaded row with the stored row of its key. */
 static void add_join(struct buf *out, const struct meta_table *t, const struct completion *c)
 {
 	add_name(out, " FROM ", t->db);
@@ -203,7 +205,7 @@ static void add_join(struct buf *out, const struct meta_table *t, const struct c
 	(void)buf_addc(out, ')');
 }
 
-/* columns: of meta_txn_again(), with their defaults as they are now. */
+/* `columns` come from meta_txn_again(), and have their current defaults. */
 static void write_query(const struct meta_table *t, struct completion *completion,
                         const json_t *columns, int64_t first_id)
 {
@@ -341,7 +343,7 @@ static struct completion completion_of(const json_t *message, const json_t *txn,
 	};
 }
 
-/* It borrows from txn. */
+/* The context borrows from txn. */
 static struct sql_query_context context_of(struct sql_server *server, const json_t *txn,
                                            char id[SQL_QUERY_ID])
 {
@@ -368,7 +370,7 @@ static char *name_of_table(struct meta *m, int64_t id)
 	return xstrdup(t ? t->name : "");
 }
 
-/* trial: an open transaction that gets the rows instead of the load's, or NULL. */
+/* `trial` is an open transaction that gets the rows instead of the load's, or NULL. */
 static int complete(struct sql_server *server, const json_t *message, const json_t *txn,
                     const json_t *pieces, struct sql_txn *trial, struct err *err)
 {
@@ -421,11 +423,11 @@ int sql_load_update(struct sql_server *server, const json_t *message, int64_t *r
 	json_t *all = pieces_of(message);
 	_cleanup_json_ json_t *pieces =
 		prepared ? meta_prepared_files(m, table, all) : json_incref(all);
-	/* The catalog knows the outcome of one that has ended, or whose table is gone. */
+	/* The catalog knows the outcome of a transaction that has ended, or whose table was dropped. */
 	if (!txn || !table_exists(m, table))
 		return meta_txn_commit(m, id, 0, 0, none, ret_version, err);
 	int rc = complete(server, message, txn, pieces, NULL, err);
-	/* A repeated request may have been faster. */
+	/* A repeated request may have committed first. */
 	if (meta_txn_committed(m, id, ret_version))
 		return 0;
 	return rc < 0 ? rc
@@ -481,7 +483,7 @@ static int check_new_keys(struct sql_server *server, json_t *message, const json
 	return json_object_set_new(json_object_get(message, "update"), "checked", json_true());
 }
 
-/* The commit of a prepared load cannot fail, and would store NULL in a generated column whose conversion does. */
+/* Tries the update before a load is prepared. Its commit cannot fail, and would store NULL in a generated column whose conversion fails. */
 static int try_update(struct sql_server *server, const json_t *message, const json_t *txn,
                       struct err *err)
 {

@@ -4,9 +4,10 @@
 #include "engine/sql/session/query.h"
 
 struct sql_loaded {
-	const json_t *columns; /* [name…], of the load; with op another one behind them, __op */
-	const json_t *pieces;  /* rowsets or objects of load/commit */
-	const char *version;   /* The condition, if it also applies to deletes; else NULL. */
+	/* The loaded columns, [name…]. With `op`, the column __op follows them. */
+	const json_t *columns;
+	const json_t *pieces; /* The rowsets or objects of load/commit. */
+	const char *version;  /* The condition, if it also applies to deletes; else NULL. */
 	bool op;
 };
 

@@ -17,7 +17,7 @@
 
 struct change {
 	const struct sql_query_context *cx;
-	const char *db, *table;           /* The probe reads these. */
+	const char *db, *table;           /* The probe reads this table. */
 	const struct sql_source *sources; /* NULL for an external table. */
 	const char *name;
 };

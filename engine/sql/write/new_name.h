@@ -5,7 +5,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/session.h"
 
-/* For a RENAME, and for each table of a SWAP. */
+/* Checks the table of a RENAME, or one table of a SWAP. */
 int sql_new_name_check(struct sql_session *s, const char *db, const char *table, const char *name,
                        struct err *err);
 int sql_new_name_check_external(struct sql_session *s, const struct sql_external *x,

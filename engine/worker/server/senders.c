@@ -4,7 +4,7 @@
 #include <string.h>
 
 enum {
-	JUST_NOW_MS = 2500, /* Two heartbeats. */
+	JUST_NOW_MS = 2500, /* The time of two heartbeats. */
 	SENDERS_MAX = 64,
 };
 
@@ -23,7 +23,7 @@ static void forget_oldest(json_t *senders)
 	(void)json_object_del(senders, oldest);
 }
 
-/* The record of the sender's process: its `from`, with first_ms, heard_ms, and once it is admitted generation, admitted_ms and led_ms. */
+/* Returns the record of the sender's process: its `from`, with first_ms and heard_ms. Admission adds generation, admitted_ms and led_ms. */
 static json_t *record_of(json_t *senders, const json_t *from, int64_t now_ms)
 {
 	const char *address = data_text(from, "address");
@@ -39,7 +39,7 @@ static json_t *record_of(json_t *senders, const json_t *from, int64_t now_ms)
 	return known;
 }
 
-/* When `other` was last heard in a role that excludes the sender, or 0. */
+/* Returns the time of the last heartbeat of `other` in a role that excludes the sender, or 0. */
 static int64_t last_conflict(const json_t *other, const json_t *sender, int64_t generation)
 {
 	if (data_get_int(other, "id", 0) == data_get_int(sender, "id", 0))

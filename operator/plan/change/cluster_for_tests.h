@@ -10,7 +10,7 @@
 
 #define WRONG "wrong"
 #define UNHEARD "unheard"
-/* The operator has noticed an unheard BE by then. */
+/* The operator notices a BE without heartbeats within this time. */
 enum { NOTICED_MS = 120000 };
 enum { PODS = 3, ROLES = 2, TICK_MS = 10000, TICKS_MAX = 200 };
 enum pod_state { POD_MISSING, POD_STARTING, POD_RUNNING, POD_UNHEARD, POD_FAILING, POD_LEAVING };
@@ -22,7 +22,7 @@ struct sim_pod {
 };
 
 struct sim_role {
-	/* What the user has declared. conf is NULL while its object is deleted; key is an object storage key. */
+	/* The user's declared state. conf is NULL while its object is deleted; key is an object storage key. */
 	const char *image, *conf, *key;
 	const char *right_image, *right_conf;
 	char current[17], update[17];
@@ -83,7 +83,7 @@ static inline int sim_running(const struct sim *sim, int role)
 	return n;
 }
 
-/* The pods that run what the user has declared. */
+/* Counts the pods that run the declared image and configuration. */
 static inline int sim_current(const struct sim *sim, int role)
 {
 	const struct sim_role *r = &sim->role[role];
@@ -96,7 +96,7 @@ static inline int sim_current(const struct sim *sim, int role)
 }
 
 /* ---- the kubelet ---- */
-/* The role's file in a volume or in a source of a projected one; NULL if it has none. */
+/* Returns the role's file in a volume or in a source of a projected volume, or NULL. */
 static inline const char *sim_file_in(const struct sim *sim, int role, const json_t *source)
 {
 	const char *map = data_text(source, "configMap.name");
@@ -184,7 +184,7 @@ static inline void sim_controller(struct sim *sim, int role)
 	                              "currentRevision", r->current, "updateRevision", r->update));
 }
 
-/* ---- what the operator observes ---- */
+/* ---- the observed state ---- */
 /* An FE is ready only with a quorum. */
 static inline bool sim_is_ready(const struct sim *sim, int role, int ordinal)
 {
@@ -229,7 +229,7 @@ static inline void sim_note(struct sim *sim, const char *field, int role, json_t
 	data_set(sim->world, path, value);
 }
 
-/* As operator/act does. */
+/* Adds the declared configuration to the observed state, as operator/act does. */
 static inline void sim_show_declared(struct sim *sim, int role)
 {
 	const struct sim_role *r = &sim->role[role];

@@ -16,7 +16,7 @@ struct conf {
 	const char *content;
 };
 
-/* False if the role has no configuration file. */
+/* Returns false if the role has no configuration file. */
 static bool conf_of(const struct step *s, enum model_role role, struct conf *ret)
 {
 	const struct model_part *p = &s->m->part[role];
@@ -34,7 +34,7 @@ static bool conf_of(const struct step *s, enum model_role role, struct conf *ret
 	return true;
 }
 
-/* StarRocks' run-time keys restart nothing, yet a pod that restarts must find them. Its copy therefore follows those edits. */
+/* A change of StarRocks' dynamic settings restarts no pod, yet a pod that restarts must find it. So its copy is mutable. */
 static bool is_immutable(const struct step *s, const struct conf *c)
 {
 	return s->m->engine || c->file.secret;
@@ -74,7 +74,7 @@ const char *step_copy_in(const json_t *pod_spec)
 	return copy ? source_name(copy, data_get(copy, "secret")) : NULL;
 }
 
-/* The pod's copy, if it is one of this file. */
+/* Returns the name of the pod's copy of this file, or NULL. */
 static const char *copy_of(const struct conf *c, const json_t *pod_spec)
 {
 	const json_t *source = data_get(volume_with_copy(pod_spec), "projected.sources.0");
@@ -101,7 +101,7 @@ static void mount_copy(const struct conf *c, const char *copy, json_t *set)
 }
 
 /* ---- which copy ---- */
-/* Whether a restart into the present file would change nothing. */
+/* Returns whether a restart with the current file instead of the copy would change nothing. */
 static bool is_valid(const struct step *s, enum model_role role, const struct conf *c,
                      const json_t *set, const char *copy)
 {
@@ -112,13 +112,13 @@ static bool is_valid(const struct step *s, enum model_role role, const struct co
 	if (c->file.secret)
 		return false;
 	const char *text = json_string_value(json_object_get(data_get(map, "data"), c->file.key));
-	/* A line that is no setting can keep a pod from starting, too. */
+	/* A line that is not a setting can also keep a pod from starting. */
 	if (!text || (data_get_bool(map, "immutable", false) && step_has_broken_pod(s, role)))
 		return false;
 	return step_same_settings(s, role, str_of(text), str_of(c->content));
 }
 
-/* A set that is recreated around its pods goes on with what they mount. */
+/* A StatefulSet that is recreated around its pods keeps the copy that they mount. */
 static char *copy_for_new_set(const struct step *s, enum model_role role, const struct conf *c,
                               const json_t *set)
 {
@@ -136,7 +136,7 @@ static char *copy_for_new_set(const struct step *s, enum model_role role, const 
 	return direct || !c->content ? NULL : name_for(s, c, set);
 }
 
-/* STEP_LASTING is recorded also in a set that is otherwise left alone. */
+/* STEP_LASTING is recorded even in a StatefulSet that is otherwise unchanged. */
 static void note_lasting(struct step *s, const json_t *live, const json_t *desired)
 {
 	const char *digest = data_get_str(desired, STEP_LASTING_PATH);

@@ -7,11 +7,11 @@
 
 #include "operator/plan/step_priv.h"
 
-/* Gives desired its configuration: digests, and the copy. False: only the operator's version would change the template, so the set
- * stays as it is. live may be NULL. renew: the template is to change even so. */
+/* Adds the configuration's digests and copy to `desired`. Returns false if only the operator's version would change the template, so that the
+ * StatefulSet stays as it is; `renew` forces the change. `live` may be NULL. */
 bool step_configure(struct step *s, enum model_role role, const json_t *live, json_t *desired,
                     bool renew);
-/* Writes the copy that the set's template names, before the set itself. */
+/* Writes the copy that the StatefulSet's template names, before the StatefulSet itself. */
 void step_want_copy(struct step *s, enum model_role role, const json_t *set);
 /* Deletes the copies in world.unused_copies that no write of this plan needs again. */
 void step_collect_copies(struct step *s);

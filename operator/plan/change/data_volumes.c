@@ -18,7 +18,7 @@ static const struct {
 	[MODEL_BE] = { "spec.starRocksBeSpec", "be-data", "20Gi" },
 };
 
-/* Secrets are not watched. */
+/* Secrets are not watched, so a missing one is polled at this interval. */
 enum { MISSING_CONF_MS = 5000 };
 
 static const json_t *observed(const struct step *s, const char *field, enum model_role role)
@@ -41,7 +41,7 @@ static const json_t *named(const json_t *list, const char *name)
 	return NULL;
 }
 
-/* The innermost of the mounts that contain the path, or NULL. */
+/* Returns the innermost mount that contains the path, or NULL. */
 static const json_t *mount_of(const json_t *mounts, const char *path)
 {
 	const json_t *best = NULL;
@@ -76,7 +76,7 @@ static bool is_lasting(const json_t *volume)
 	       data_get(volume, "csi");
 }
 
-/* The first of the paths that such a pod loses although nobody asked for that (malloc'd), or NULL. */
+/* Returns a copy of the first path that has neither a persistent volume nor an explicit emptyDir in such a pod, or NULL. */
 static char *first_ephemeral(const struct step *s, enum model_role role, const json_t *paths,
                              const json_t *pod_spec)
 {
@@ -89,14 +89,14 @@ static char *first_ephemeral(const struct step *s, enum model_role role, const j
 	return NULL;
 }
 
-/* The same of the configured paths, in the next pod of a set. */
+/* Applies first_ephemeral() to the configured paths and the StatefulSet's pod template. */
 static char *ephemeral_path(const struct step *s, enum model_role role, const json_t *set)
 {
 	_cleanup_json_ json_t *paths = paths_of(s, role);
 	return first_ephemeral(s, role, paths, data_get(set, "spec.template.spec"));
 }
 
-/* The configured paths, without those that only a running pod can resolve. */
+/* Returns the configured paths, without those that only a running pod can resolve. */
 static json_t *resolved_paths(const struct step *s, enum model_role role)
 {
 	_cleanup_json_ json_t *paths = paths_of(s, role);
@@ -115,7 +115,7 @@ static json_t *used_paths(const struct step *s, enum model_role role)
 	return recorded ? json_deep_copy(recorded) : resolved_paths(s, role);
 }
 
-/* A path whose data a restart would delete (malloc'd), or NULL. The pods may predate their set, and live may be NULL. */
+/* Returns a copy of a path whose data a restart would delete, or NULL. The pods may predate their StatefulSet, and `live` may be NULL. */
 static char *endangered_path(const struct step *s, enum model_role role, const json_t *live)
 {
 	_cleanup_json_ json_t *paths = used_paths(s, role);
@@ -134,7 +134,7 @@ static bool has_ephemeral_orphan(const struct step *s, enum model_role role)
 	return path != NULL;
 }
 
-/* ---- the default claim ---- */
+/* ---- the default PVC ---- */
 /* A volume of a parent directory does not count, because the renderer mounts its emptyDir on top. */
 static bool needs_default(const struct step *s, enum model_role role, const json_t *volumes,
                           const char *directory)
@@ -175,7 +175,7 @@ json_t *step_data_volumes(const struct step *s, enum model_role role, const json
 	return volumes;
 }
 
-/* ---- pods that have no claim ---- */
+/* ---- pods without a PVC ---- */
 /* StarRocks' BEs only cache in shared-data mode. */
 static bool stores_data(const struct step *s, enum model_role role)
 {
@@ -219,7 +219,7 @@ static bool refuses_new(struct step *s, enum model_role role, json_t *desired)
 		data_set(desired, "spec.updateStrategy", json_pack("{s:s}", "type", "OnDelete"));
 		return false;
 	}
-	/* The claims of a set are fixed, and they depend on the configuration. */
+	/* A StatefulSet's volumeClaimTemplates are immutable, and depend on the configuration. */
 	const char *missing = json_string_value(observed(s, "conf_missing", role));
 	if (missing) {
 		step_trouble(s, "FailedMount", "%s: no pod is created until %s exists",
@@ -230,7 +230,7 @@ static bool refuses_new(struct step *s, enum model_role role, json_t *desired)
 	return refuses_path(s, role, desired);
 }
 
-/* Of a set whose pods have not started, as after hibernation. One without claims is from before this rule. */
+/* Checks a StatefulSet whose pods have not started, as after hibernation. A StatefulSet without PVCs predates this rule, and may start. */
 static bool refuses_start(struct step *s, enum model_role role, const json_t *live,
                           const json_t *desired)
 {
@@ -254,7 +254,7 @@ bool step_data_holds(struct step *s, enum model_role role, const json_t *live, j
 		path = ephemeral_path(s, role, desired);
 	if (!path)
 		return false;
-	/* A recreated set stays OnDelete until its controller has reported which pods are stale. */
+	/* A recreated StatefulSet stays OnDelete until its controller has reported which pods are stale. */
 	if (!step_template_changes(desired, live) && !has_stale_pod(s, role, live))
 		return data_is(live, "spec.updateStrategy.type", "OnDelete") &&
 		       !data_get(live, "status.updateRevision");

@@ -10,9 +10,9 @@
 /* Sets the role's defaults in m, the copy of the model that is rendered. */
 void step_pod_defaults(const struct step *s, enum model_role role, struct model_cluster *m);
 
-/* The pod spec of the role's set or, while that is being recreated, of one of its pods. NULL: the role is new. */
+/* Returns the pod spec of the role's StatefulSet or, while that is being recreated, of one of its pods. Returns NULL for a new role. */
 const json_t *step_running_spec(const struct step *s, enum model_role role);
-/* The entry of that name in the environment of the role's running pods, or NULL. */
+/* Returns the environment variable of that name in the role's running pods, or NULL. */
 const json_t *step_running_variable(const struct step *s, enum model_role role, const char *name);
 bool step_image_changes(const struct step *s, enum model_role role);
 

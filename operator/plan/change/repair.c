@@ -11,7 +11,7 @@
 #define FALLBACK "metadata.annotations.roost\\.io/fallback"
 
 enum { PROBE_PATIENCE_MS = 120 * 1000 };
-/* A new FE leader has heard from all BEs by then. */
+/* A new FE leader has a heartbeat from every live BE within this time. */
 enum { LOST_PATIENCE_MS = 30 * 1000 };
 
 static bool is_broken(const struct step *s, const json_t *pod)
@@ -59,10 +59,10 @@ static bool revision_works(const struct step *s, enum model_role role, const cha
 }
 
 struct rollout {
-	bool settled; /* no pod with the new template is unready or still to come */
-	bool fails;   /* one is broken */
-	bool works;   /* one is ready */
-	bool serves;  /* any pod is ready */
+	bool settled; /* No pod of the new template is unready or still to be created. */
+	bool fails;   /* A pod of the new template is broken. */
+	bool works;   /* A pod of the new template is ready. */
+	bool serves;  /* A pod of any template is ready. */
 };
 
 static struct rollout rollout_of(const struct step *s, enum model_role role, const json_t *live)
@@ -101,7 +101,7 @@ const json_t *step_pod_to_repair(struct step *s, enum model_role role, const jso
 	int64_t best_rank = -1;
 	DATA_EACH(pod, json_object_get(s->world, "pods")) {
 		int64_t ordinal = step_ordinal(s, role, pod);
-		/* On a lost Node it would only stay Terminating. */
+		/* A pod on a lost Node would only stay Terminating. */
 		if (ordinal < 0 || !step_is_stale(pod, live) || step_pod_ready(pod) ||
 		    data_get(pod, "metadata.deletionTimestamp") || step_lost_node(s, pod))
 			continue;
@@ -130,7 +130,7 @@ const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
 		const int64_t ordinal = step_ordinal(s, MODEL_BE, pod);
 		if (ordinal < 0)
 			continue;
-		/* A template that has not brought its BEs back goes no further. */
+		/* The rollout stops if a BE with the new template is not alive. */
 		if (!step_is_stale(pod, live) &&
 		    !step_sees_alive(s, pod, step_row_of(s, rows, data_text(pod, "metadata.name"))))
 			return NULL;
@@ -142,7 +142,7 @@ const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
 }
 
 /* ---- halting ---- */
-/* No set has a pod at or above this partition. */
+/* No StatefulSet has a pod at or above this partition. */
 enum { HALT = MODEL_REPLICAS_MAX };
 
 bool step_is_halted(const json_t *live)

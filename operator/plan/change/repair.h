@@ -1,16 +1,16 @@
-/* Which pods that are not ready may be replaced during a rollout, and which edits are repairs. Pure. */
+/* Decides which unready pods may be replaced during a rollout, and which edits are repairs. The functions are pure. */
 #ifndef ROOST_OPERATOR_PLAN_CHANGE_REPAIR_H
 #define ROOST_OPERATOR_PLAN_CHANGE_REPAIR_H
 
 #include "operator/plan/step_priv.h"
 
-/* A pod of an old template that is not ready and gains by being replaced; or NULL. */
+/* Returns an unready pod of an old template whose replacement would help, or NULL. */
 const json_t *step_pod_to_repair(struct step *s, enum model_role role, const json_t *live);
-/* Whether a pod of the role fails in a way that a restart in place does not mend. */
+/* Returns whether a pod of the role fails in a way that a container restart does not fix. */
 bool step_has_broken_pod(const struct step *s, enum model_role role);
-/* Whether the wanted image is the one that all ready pods run, while another pod is broken. */
+/* Returns whether the desired image is the one that all ready pods run, while another pod is broken. */
 bool step_undoes_image(const struct step *s, enum model_role role);
-/* An outdated BE that is ready but lost to the FE. It serves no replica, so its restart need not wait for healthy tablets. */
+/* Returns an outdated BE that is ready but lost to the FE, or NULL. It serves no replica, so its restart need not wait for healthy tablets. */
 const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live);
 
 /* Under OnDelete, every pod that restarts gets the new template. While that template is unproven or fails, the rollout therefore halts:
@@ -24,7 +24,7 @@ struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
 struct step_rollout step_rollout_was(const json_t *live);
 void step_set_rollout(json_t *desired, struct step_rollout rollout);
 bool step_is_halted(const json_t *live);
-/* In a halted rollout, a broken pod that is to return to the current revision, or NULL. One pod keeps trying the new template. */
+/* Returns a broken pod of a halted rollout that should return to the current revision, or NULL. One pod keeps trying the new template. */
 const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, const json_t *live);
 
 #endif

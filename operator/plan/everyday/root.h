@@ -7,14 +7,14 @@
 
 #include "operator/plan/step_priv.h"
 
-/* Before anything is rendered: sets or removes status.rootPasswordSecret in m. */
+/* Sets or removes status.rootPasswordSecret in m. Call it before rendering. */
 void step_root_begin(const struct step *s, struct model_cluster *m);
 bool step_root_has_password(const struct model_cluster *m);
 /* Creates the Secret, before the pods that read it. */
 void step_root_secret(struct step *s);
-/* Whether the role keeps its image until root has a password, which is then reported. */
+/* Returns true, and reports the reason, if the role keeps its image until root has a password. */
 bool step_root_holds(struct step *s, enum model_role role);
-/* The message of the condition RootWithoutPassword (malloc'd), or NULL. */
+/* Returns the message of the condition RootWithoutPassword as a new string, or NULL. */
 char *step_root_warning(const struct step *s);
 
 #endif

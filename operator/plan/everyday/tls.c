@@ -9,10 +9,10 @@
 /* From this feature level on, the engine serves connectors and enforces the mode internal. */
 enum { ASK_MS = 5000, FIRST_LEVEL = 21 };
 
-/* Only a running operator renews the default certificate. Apple's clients accept no longer lifetime. */
+/* Only a running operator renews the default certificate, so it has the longest lifetime that Apple's clients accept. */
 enum { DEFAULT_DAYS = 825 };
 
-/* The values of status.tls.mode. Nodes in adjacent ones reach each other, and so do those in any of the last three. */
+/* The values of status.tls.mode. Nodes in adjacent modes can connect to each other, and so can nodes in any of the last three. */
 enum stage { OFF, ALLOWED, PREFERRED, INTERNAL, REQUIRED };
 static const char *const stage_names[] = { "off", "allowed", "preferred", KUBE_TLS_INTERNAL,
 	                                   "required" };
@@ -25,7 +25,7 @@ static enum stage stage_named(const json_t *name)
 	return OFF;
 }
 
-/* ---- what is wanted ---- */
+/* ---- the desired state ---- */
 static bool configures_itself(const struct step *s)
 {
 	struct str conf = str_of(data_text(s->world, "conf.fe"));
@@ -37,7 +37,7 @@ static bool configures_itself(const struct step *s)
 	       model_conf_exact(conf, "roost_tls_dir").p;
 }
 
-/* An existing cluster begins once all its nodes run an image that this operator has rolled out. */
+/* An existing cluster gets default TLS once all its nodes run an image that this operator has rolled out. */
 static bool has_default(const struct step *s)
 {
 	if (!s->m->engine || !s->m->part[MODEL_FE].present || configures_itself(s))
@@ -73,12 +73,12 @@ static json_t *settings(const struct step *s)
 	return kube_login_certificate(s->m->tls, service);
 }
 
-/* ---- what the pods have ---- */
+/* ---- the pods' state ---- */
 struct modes {
 	size_t pods;
 	enum stage least, most;
-	bool ready;        /* every FE and BE is ready */
-	bool other_secret; /* a pod mounts another certificate than status.tls names */
+	bool ready;        /* Every FE and BE is ready. */
+	bool other_secret; /* A pod mounts a different certificate than status.tls names. */
 };
 
 static void count_pods(const struct step *s, const json_t *pods, struct modes *all)
@@ -111,7 +111,7 @@ static struct modes modes_of_pods(const struct step *s)
 }
 
 /* ---- from one mode to the next ---- */
-/* tls: stolen. */
+/* `tls` is stolen. */
 static json_t *in_mode(json_t *tls, enum stage stage)
 {
 	json_object_set_new(tls, "mode", json_string(stage_names[stage]));
@@ -180,7 +180,7 @@ json_t *step_tls_next(struct step *s)
 	enum stage stage = stage_named(data_get(now, "mode")), goal = goal_of(s);
 	_cleanup_json_ json_t *wanted = settings(s);
 	struct modes pods = modes_of_pods(s);
-	/* A cluster that cannot start, perhaps for a misspelled Secret, takes a correction unchecked. */
+	/* A cluster that cannot start, perhaps because of a misspelled Secret, accepts a correction without verification. */
 	bool serves = any_fe_ready(s), usable = wanted && (!serves || is_verified(s, wanted));
 	bool rolled_out =
 		!pods.pods || (pods.least == stage && pods.most == stage && !pods.other_secret);
@@ -189,7 +189,7 @@ json_t *step_tls_next(struct step *s)
 	if (stage != goal || !rolled_out || exchanges) {
 		step_wait(s, "TLS is being switched %s: the mode is %s", wanted ? "on" : "off",
 		          stage_names[stage]);
-		/* A warehouse's pods do not wake their cluster. */
+		/* A warehouse's pods trigger no reconciliation of their cluster. */
 		step_requeue(s, ASK_MS);
 	}
 	bool takes = usable && (!exchanges || (rolled_out && stage == ALLOWED));

@@ -1,16 +1,16 @@
-/* Backends follow the scaler up, and never down: they hold data, and emptying one is a person's decision.
+/* The scaler adds BEs, but never removes them: they hold data, so a decommission is an administrator's decision.
  *
- * spec.starRocksBeSpec.replicas is the least, roostAutoscaling.maxReplicas the most; in between stays the highest number
- * that the scaler ever kept asking for (observe/wish.h), which the status remembers (scaledTo). Whoever wants fewer again lowers maxReplicas, or
- * takes roostAutoscaling away: then backends leave as they always do, one by one and empty.
+ * The count is between spec.starRocksBeSpec.replicas and roostAutoscaling.maxReplicas. It is the highest count that the scaler has persistently
+ * requested (observe/wish.h), which the status records as scaledTo. Lowering maxReplicas or removing roostAutoscaling decommissions BEs one by
+ * one.
  *
- * A RoostBackendPool raises the number too, and lowers it again in that way. */
+ * A RoostBackendPool also raises the count, and lowers it by such decommissions. */
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
 
 enum { UNLISTED_AGAIN_MS = 30000 };
 
-/* What was raised before. Without a status of ours (a CR made anew around its pods) what runs counts. */
+/* Returns the count that the scaler has reached. If the CR was recreated around its pods and has no status, the running count applies. */
 static int64_t raised_before(const struct step *s)
 {
 	const json_t *be = data_get(s->m->cr, "status.starRocksBeStatus");
@@ -36,7 +36,7 @@ static void follow_scaler(struct step *s, struct model_part *part)
 		step_event(s, "Normal", "BackendsAdded",
 		           "queries wait for backends: %lld of them are wanted, at most %lld",
 		           (long long)n, (long long)max);
-		/* A backend that no status tells of would be emptied as soon as the scaler wants fewer. */
+		/* A BE that the status does not record would be decommissioned as soon as the scaler requests fewer. */
 		step_wait(s, "backends are to be added: their number is noted first");
 		step_requeue(s, STEP_NOTED_MS);
 		n = before;

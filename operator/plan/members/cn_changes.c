@@ -6,7 +6,7 @@ static int64_t count_of(const struct step *s)
 {
 	if (s->everyday.hibernating)
 		return 0;
-	/* A manifest's count is put back while an autoscaler owns it. */
+	/* A manifest's count is reverted while an autoscaler owns it. */
 	return s->members.last_scale >= 0 ? s->members.last_scale : s->m->part[MODEL_CN].replicas;
 }
 
@@ -43,7 +43,7 @@ int64_t step_report_cn_count(struct step *s)
 	step_event(s, "Normal", count > before ? "ScaledOut" : "ScaledIn",
 	           "the CN count changes from %lld to %lld: %s", (long long)before,
 	           (long long)count, cause);
-	/* This distinguishes it from an earlier change with the same text. */
+	/* The time distinguishes this Event from an earlier one with the same text. */
 	json_object_set_new(json_array_get(s->events, json_array_size(s->events) - 1), "scaled_ms",
 	                    json_integer(s->now_ms));
 	return count;

@@ -12,7 +12,7 @@ struct wanted {
 	const char *db, *name; /* If set, only namesakes in other catalogs match. */
 };
 
-/* A folder's table also reads the locations below it. */
+/* A table that is a plain directory also reads the locations below it. */
 static bool overlaps(struct str path, struct str location)
 {
 	return str_starts(path, location.p) ||

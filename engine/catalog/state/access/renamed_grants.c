@@ -10,7 +10,7 @@ static bool is_on(const struct meta_grant *g, int64_t catalog, const char *name,
 	       (any_case ? str_caseeqs : str_eqs)(str_of(g->name), name);
 }
 
-/* An account has one grant for each name, so the moved ones join that on the new name. */
+/* An account has one grant for each name, so moved grants are merged with the grant on the new name. */
 static void move(struct meta_account *a, int64_t catalog, const char *from, const char *to,
                  bool any_case)
 {

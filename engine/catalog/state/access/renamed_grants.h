@@ -5,5 +5,5 @@
 
 struct meta_state;
 
-/* renamed: {db, from, to, any_case}. */
+/* `renamed` is {db, from, to, any_case}. */
 void meta_grants_follow_rename(struct meta_state *s, const json_t *renamed);

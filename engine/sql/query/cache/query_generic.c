@@ -1,4 +1,4 @@
-/* Using and making generic plans (plancache/generic.h). */
+/* Finds and creates generic plans (plancache/generic.h). */
 #include "engine/sql/query/external/lake.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/pruning.h"
@@ -24,8 +24,8 @@ static bool has_policy(const struct sql_dependencies *all)
 	return false;
 }
 
-/* If p serves the query, it becomes q->generic. Under a policy, that is an instance which depends on this session's entitlements, so
- * whatever takes its dependencies, such as a result, serves no account with other values. key: see sql_generic_adopt(). */
+/* Sets q->generic to p if p serves the query. Under a policy it becomes an instance that depends on this session's entitlements, so that a result
+ * derived from it serves no account with other values. For `key`, see sql_generic_adopt(). */
 static bool adopt(struct sql_query *q, struct sql_plan *p, struct buf *key)
 {
 	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
@@ -57,7 +57,7 @@ static void find(struct sql_query *q, struct str sql)
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
 	if (adopt(q, p, &q->parameters.key))
 		return;
-	/* The key now has the pinned values. Otherwise only the account that came first would have a plan for them. */
+	/* The key now includes the pinned values. Without this lookup, only the first account would have a plan for them. */
 	if (p && p->generic) {
 		sql_plan_drop(p);
 		p = get(q);
@@ -70,8 +70,8 @@ bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct 
 {
 	/* The statement has not begun, so nobody could cancel a lookup. */
 	struct sql_query q = { .cx = cx, .skips_lookups = true };
-	find(&q,
-	     sql); /* Keys are made of canonical texts, so a text that has one needs no normalizing. */
+	/* Keys contain canonical texts, so a text with a cached plan needs no normalizing. */
+	find(&q, sql);
 	if (q.generic)
 		*ret = (struct sql_known){ q.parameters, q.generic, q.generic_index };
 	else
@@ -84,7 +84,7 @@ void sql_query_find_generic(struct sql_query *q)
 	find(q, buf_str(&q->text));
 }
 
-/* Validates only the answers that change without DDL. */
+/* Validates only the dependencies that can change without DDL. */
 static bool entitlements_hold(struct sql_query *q, const struct sql_dependencies *all)
 {
 	for (struct sql_dependency *d = all->list.v; d != vec_end(&all->list); d++) {
@@ -111,7 +111,7 @@ bool sql_query_generic_holds(struct sql_query *q)
 
 void sql_query_refresh_generic(struct sql_query *q)
 {
-	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
+	/* A query that is already bound would keep its old result columns, and a batch of lookups keeps its plan. */
 	if (!q->generic || q->attempt.planned != q->generic || q->attempt.bound ||
 	    q->generic->generic->lookup || sql_query_generic_holds(q))
 		return;
@@ -153,8 +153,8 @@ static int make_logical(void *arg, const json_t *ddl, const json_t *ast, json_t 
 	return rc;
 }
 
-/* Still without its statement. NULL: no single worker should run the query.
- * values: of g's logical plan, if it has one. maker: NULL unless that plan is to be made. */
+/* Returns the generic plan's task without its statement, or NULL if the query should not run on a single worker. `values` are the parameters of
+ * g's logical plan, if it has one. `maker` is NULL unless that plan must be created. */
 static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *g,
                                  const json_t *values, struct maker *maker)
 {
@@ -204,7 +204,8 @@ bool sql_query_from_generic(struct sql_query *q)
 	}
 	if (q->reader.meta)
 		meta_reader_begin(q->reader.meta, &q->reader);
-	const int64_t ddl_index = q->generic_index; /* This precedes the placement of the task. */
+	/* The DDL index must be read before the task is placed. */
+	const int64_t ddl_index = q->generic_index;
 	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
 	if (!d || !sql_query_generic_holds(q) || needs_new_plan(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
@@ -230,7 +231,7 @@ static const json_t *aggregation_of(const struct coord_dag *d)
 	return data_get(d->stages[0].tasks[0].inputs, "0.hints.preagg.sql");
 }
 
-/* Whether the planner has chosen what plan_generic_dag() does. */
+/* Returns whether the planner has chosen the same single task as plan_generic_dag() would. */
 static bool is_one_task(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
@@ -247,7 +248,7 @@ static bool is_one_task(const struct sql_query *q)
 	       (!q->width || (shared_data && q->settings.goal == COORD_FAST));
 }
 
-/* Gives g its logical plan. False: with that, it does not aggregate in the scan as the run did. */
+/* Creates g's logical plan. Returns false if that plan does not aggregate in the scan as this run did. */
 static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
 {
 	_cleanup_(coord_dag_freep) struct coord_dag *d =
@@ -255,7 +256,7 @@ static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
 	return d && json_equal(aggregation_of(d), aggregation_of(q->attempt.dag));
 }
 
-/* For each scan, the condition that prunes its partitions in each run, or null. */
+/* Returns, for each scan, the condition that prunes its partitions in each run, or null. */
 static json_t *pruning_of(struct sql_query *q)
 {
 	_cleanup_pruner_ struct plan_pruner p = sql_pruner(q);
@@ -307,7 +308,7 @@ static bool recurs(struct sql_query *q)
 	const char *key = buf_cstr(&q->parameters.key);
 	sql_depend_on_shapes(q->cx, &shapes);
 	const bool recurred = sql_store_recurs(q->cx->server->plans, key, &shapes);
-	if (!recurred) /* The next run asks before it knows its policies. */
+	if (!recurred) /* The next run checks this key before it knows its policies. */
 		(void)sql_store_recurs(q->cx->server->plans, key, NULL);
 	return recurred;
 }

@@ -1,4 +1,4 @@
-/* Using and making the plans that are cached by the whole text of their query (plancache/plans.h). */
+/* Finds and stores the plans that are cached by their whole query text (plancache/plans.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,8 +11,8 @@
 #include "engine/common/exec/delete_lists.h"
 #include "lib/base/str.h"
 
-/* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
- * made when those before are running. */
+/* The variants of a plan choose differently among equally good nodes, so that identical queries do not all run on one node. A variant is created
+ * when the earlier ones are in use. */
 enum { VARIANTS = 4, MERGES_PER_VARIANT = 16 };
 
 struct sql_plan *sql_query_entry(const struct sql_query *q,
@@ -31,7 +31,7 @@ struct sql_plan *sql_query_entry(const struct sql_query *q,
 	return p;
 }
 
-/* NULL: such a query's plan is not kept. */
+/* Returns NULL if the query's plan cannot be cached. */
 static char *key_of(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -40,7 +40,7 @@ static char *key_of(struct sql_query *q)
 	    strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
 	const struct coord_settings *t = sql_query_exchange(q);
-	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
+	if (t->goal != COORD_FAST) /* Other goals choose a plan from the statement's history. */
 		return NULL;
 	autofree char *kind =
 		xasprintf("tasks %lld %d %d %d %g %g %g %g %u %zu %s", (long long)t->split_bytes,
@@ -76,7 +76,7 @@ static struct sql_plan *choose(struct sql_query *q)
 {
 	for (unsigned i = 0; i < VARIANTS; i++) {
 		struct sql_plan *p = get(q, i);
-		if (!p || p->entry.users - 1 /* the list */ <=
+		if (!p || p->entry.users - 1 /* the cache's own */ <=
 		                  (p->dag->cached.ranges ? MERGES_PER_VARIANT : 1))
 			return p;
 		sql_plan_drop(p);
@@ -111,7 +111,7 @@ bool sql_query_from_plans(struct sql_query *q)
 
 static size_t count_files(const struct coord_dag *d)
 {
-	enum { OBJECT_TEXT = 128 }; /* about */
+	enum { OBJECT_TEXT = 128 }; /* The approximate length of an object's entry. */
 	size_t n = 0, k;
 	const json_t *input, *tablet;
 	for (size_t s = 0; s < d->n_stages; s++)
@@ -139,7 +139,7 @@ static bool outlasts_its_run(const struct sql_query *q)
 	        json_string_length(data_get(d->cached.input, "parts.0.data")) <= ROWS_TEXT_MAX);
 }
 
-/* The next run of such a query may be short enough for one task on each node. */
+/* Returns whether scans were split by estimated work. The next run may be short enough for one task on each node. */
 static bool is_split_by_work(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
@@ -154,7 +154,7 @@ void sql_query_keep_plan(struct sql_query *q)
 	const struct coord_dag *d = q->attempt.dag;
 	bool small = d->n_stages < 2 && !d->cached.ranges &&
 	             q->generic_state != SQL_GENERIC_REFUSED &&
-	             !q->attempt.views.used; /* it has, or may get, a generic plan */
+	             !q->attempt.views.used; /* Such a query can use a generic plan. */
 	if (q->warned || q->single_node || d->guessed || !d->n_stages || small ||
 	    q->batch.partial || !outlasts_its_run(q) || is_split_by_work(q) ||
 	    count_files(d) > SQL_PLANS_FILES)
@@ -167,8 +167,9 @@ void sql_query_keep_plan(struct sql_query *q)
 	if (q->generic && !d->cached.ranges &&
 	    !sql_store_recurs(q->cx->server->plans, key, q->cx->dependencies))
 		return;
+	/* The tree needs a hundred times the memory of its text. */
 	if (d->n_stages == 1 && d->stages[0].sql && !d->users)
-		json_decref(TAKE_PTR(d->stages[0].ast)); /* a tree is a hundred times its text */
+		json_decref(TAKE_PTR(d->stages[0].ast));
 	struct sql_plan *p = sql_query_entry(q, q->cx->dependencies);
 	sql_depend_on_rows(&p->entry.dependencies, d->versions, d->n_versions);
 	sql_dependencies_add(&p->entry.dependencies,
@@ -183,7 +184,8 @@ void sql_query_keep_plan(struct sql_query *q)
 int sql_query_plan_shared(struct sql_query *q)
 {
 	enum { DIGESTS = 1024, WAIT_MS = 50 };
-	static _Atomic uint64_t cached_digests[DIGESTS]; /* no other statement waits */
+	/* Only statements that have used the query cache wait for an identical one. */
+	static _Atomic uint64_t cached_digests[DIGESTS];
 	struct cache *cache = q->cx->server->cache;
 	struct cache_key claim = { .ranges = &q->statement, .n = 1 };
 	bool expected = q->cx->cached && cache && !q->analyzes &&

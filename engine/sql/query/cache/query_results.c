@@ -24,7 +24,7 @@ static enum profile_miss exclusion_of(const struct sql_query *q)
 	if (!cx->keep_results || !cx->dependencies)
 		return cx->keep_results && cx->txn ? PROFILE_MISS_TRANSACTION
 		                                   : PROFILE_MISS_DISABLED;
-	if (cx->keep_profile) /* The user wants to see how it runs. */
+	if (cx->keep_profile) /* The user wants a profile of a real run. */
 		return PROFILE_MISS_PROFILE;
 	if (q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
 		return PROFILE_MISS_SIZE;
@@ -150,7 +150,7 @@ bool sql_query_is_repeatable(const struct sql_query *q)
 	                          : q->attempt.bound && !q->warned && !q->is_volatile;
 }
 
-/* Returns why the result of a query that has run cannot serve another. */
+/* Returns why the result of a finished query cannot be cached. */
 static enum profile_miss obstacle_of(const struct sql_query *q)
 {
 	const struct sql_plan *p = q->attempt.planned;

@@ -37,7 +37,7 @@ static void keep_chosen(struct plan_table *t, const bool *chosen)
 	plan_keep_named(t, names);
 }
 
-/* PARTITION(column = value, …) */
+/* Chooses the partitions that PARTITION(column = value, …) selects. */
 static int choose_by_values(const struct plan_table *t, const json_t *values, bool *chosen,
                             struct err *err)
 {
@@ -86,7 +86,7 @@ int sql_partitions_written(const struct sql_insert *in, const json_t *data_files
                            struct plan_table *t, json_t **ret_ids, struct err *err)
 {
 	struct meta_partitions *p = meta_partitions_own(&t->partitions);
-	if (!p) /* it is one, of its own name */
+	if (!p) /* An unpartitioned table is one partition with the table's name. */
 		return !in->partitions || data_is(in->partitions, "0", t->name)
 		               ? 0
 		               : err_set(err, SQL_ERR(1747), "Table %s.%s is not partitioned",

@@ -18,7 +18,7 @@ enum { OPTIONAL_ROWS = 1000000 };
 struct receiver {
 	struct sql_sink sink;
 	json_t *rows;
-	bool binary; /* a value cannot be a literal */
+	bool binary; /* True if a value cannot be a literal. */
 };
 
 static int on_done(struct sql_sink *sink, struct err *err)

@@ -15,7 +15,7 @@
 struct row {
 	json_t *columns;
 	const json_t *fields; /* The FIELDs of an Iceberg table, or NULL. */
-	const char *zone;     /* The session's zone, in which the row has its instants. */
+	const char *zone;     /* The session's time zone, in which the row's instants are given. */
 };
 
 struct arguments {
@@ -72,7 +72,7 @@ static struct sql_query_context context_of(const struct sql_query_context *of, c
 	return sql_body_context(of, data_text(policy, "db"), data_get_int(policy, "is.mode", 0));
 }
 
-/* A writer cannot run a subquery, so the check substitutes also those that a query keeps. */
+/* A writer cannot run a subquery, so the check substitutes even the subqueries that a query would keep. */
 static int condition_of(const struct sql_query_context *cx, const json_t *policy,
                         const struct row *row, json_t **ret, struct err *err)
 {

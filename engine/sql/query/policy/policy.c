@@ -82,7 +82,7 @@ int sql_policy_resolve(struct sql_query *q, json_t *policy)
 		return resolve(q, policy);
 	autofree char *attachment = data_json_text(policy);
 	const int rc = resolve_and_record(q, attachment, policy);
-	/* A policy that is the same for everybody is no question of its own, and its constants stay. */
+	/* A policy that is the same for all accounts has no dependency of its own, and its constants do not become parameters. */
 	if (rc == 0 && q->bind.wants_outlines && q->bind.has_parameters &&
 	    sql_dependencies_find(q->cx->dependencies,
 	                          &(struct sql_dependency){ SQL_ON_POLICY, .text = attachment }))
@@ -276,9 +276,8 @@ static int policies_of(void *query, const struct plan_table *t, bool target, jso
 		                    json_string(*body.zone ? body.zone : "UTC"));
 		if (!json_object_get(policy, "column"))
 			q->retry.policies.may_read_hidden |= !q->retry.barriers;
-		else if (
-			target &&
-			mode == SQL_POLICIES_FILTER_TARGET) /* a changed row keeps its stored values */
+		else if (target && mode == SQL_POLICIES_FILTER_TARGET)
+			/* A changed row keeps its stored values. */
 			json_array_remove(policies, i);
 		else if (written)
 			json_object_set_new(policy, BIND_UNREADABLE, json_true());
@@ -383,7 +382,7 @@ static int protect(void *query, struct plan_table *t, struct err *err)
 	return !has_policies ? 0 : t->view ? check_view(q, t, err) : BIND_HAS_POLICIES;
 }
 
-/* The tables as they are committed now, whatever the transaction's snapshot. */
+/* Returns the table's latest committed state, ignoring the transaction's snapshot. */
 static int committed_table(void *query, const char *db, const char *name, struct plan_table **ret,
                            struct err *err)
 {

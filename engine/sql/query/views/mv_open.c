@@ -74,7 +74,7 @@ static void convert_sketches(struct plan_query *def, const struct plan_table *st
 			bind_sketch_as_array(def, i);
 }
 
-/* The definition as a query binds it, for matching. NULL if DDL has changed it since `first` was bound. */
+/* Returns the definition as a query binds it, for matching, or NULL if DDL has changed it since `first` was bound. */
 static json_t *folded_definition(const struct sql_query *first, const struct rewrite_view *v)
 {
 	struct sql_query_context cx = *first->cx;
@@ -104,7 +104,7 @@ struct opening {
 	int64_t began_us;
 };
 
-/* Nothing is dropped, so that both forms have the same scans, and the stored digest and types hold. */
+/* No unused part is dropped, so that both forms have the same scans, and the stored digest and types stay valid. */
 static int open_form(const struct opening *o, bool merges, struct rewrite_view *ret,
                      struct err *err)
 {
@@ -141,7 +141,7 @@ static int open_form(const struct opening *o, bool merges, struct rewrite_view *
 		ret->folded = folded_definition(&q, ret);
 	ret->unsteady |= q.reads != 0;
 	rewrite_compare(ret);
-	/* Else its query may give what its columns would round. */
+	/* If the types have changed, the view's columns could round the results of its query. */
 	_cleanup_json_ json_t *types = sql_mv_types(ret->def);
 	if (!ret->why && !json_equal(types, json_object_get(ret->properties, SQL_MV_TYPES)))
 		ret->why = "the types that it reads may have changed: create it again";
@@ -158,7 +158,7 @@ static bool has_unmerged_state(const struct opening *o)
 	return t && rewrite_has_unmerged_state(t->properties);
 }
 
-/* Only the merged form has a fact, and so can be refreshed in parts. A refresh state holds only for the form that wrote it. A view
+/* Only the merged form has a fact table, and so can be refreshed incrementally. A refresh state holds only for the form that wrote it. A view
  * changes its form when it is stale anyway, and only if one commit replaces all its rows. */
 static int open_best_form(struct opening o, struct rewrite_view *ret, struct err *err)
 {

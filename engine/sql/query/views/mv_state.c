@@ -1,4 +1,4 @@
-/* Whether a materialized view is still refreshed. */
+/* Decides whether a materialized view is still being refreshed. */
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "lib/data/json.h"
