@@ -60,6 +60,11 @@ def test_a_tag_and_a_metadata_table_follow_their_table(engine):
             assert [run["rows"] for run in runs] == [((n,),)] * 2
 
 
+def test_a_denial_of_time_travel_names_the_table(engine):
+    engine.sql("CREATE USER tom")
+    engine.refused("SELECT k FROM folder.d.t FOR VERSION AS OF 'close'", "on TABLE t for", user="tom")
+
+
 def test_a_new_definition_is_seen_at_once(engine):
     query = "SELECT * FROM v"
     runs = outcomes(engine, "CREATE VIEW v AS SELECT min(k) AS n FROM t", query, query, "ALTER VIEW v AS SELECT max(k) AS n FROM t", query)

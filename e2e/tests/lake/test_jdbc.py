@@ -75,6 +75,19 @@ def test_postgres_types(engine):
             engine.sql(f"SELECT {column} FROM pg.s.odd")
 
 
+def test_a_grant_does_not_cover_a_table_with_a_dollar_suffix(engine):
+    engine.remote["pg"]('CREATE TABLE s.firm AS SELECT 1 k; CREATE TABLE s."firm$pay" AS SELECT 2 k')
+    for user, table in ("clerk", "firm"), ("payroll", "firm$pay"):
+        with engine.connect() as connection, connection.cursor() as cursor:
+            for sql in (f"CREATE USER {user}", f"GRANT USAGE ON CATALOG pg TO {user}", "SET CATALOG pg",
+                        f"GRANT SELECT ON TABLE s.`{table}` TO {user}"):
+                cursor.execute(sql)
+        assert len(engine.sql(f"SELECT k FROM pg.s.`{table}`", user=user)) == 1
+        other = "firm$pay" if table == "firm" else "firm"
+        with pytest.raises(pymysql.Error, match="denied"):
+            engine.sql(f"SELECT k FROM pg.s.`{other}`", user=user)
+
+
 VIEWS = {
     "sales$2024": "SELECT k, code, total FROM s.sales",
     "daily": "SELECT CAST(at AS DATE) AS day, sum(total) AS total FROM s.sales GROUP BY 1",

@@ -187,10 +187,17 @@ void meta_definitions_forget_db(struct meta_state *s, int64_t db)
 	}
 }
 
-char *meta_external_grant_name(const char *db, const char *name)
+bool meta_has_metadata_tables(const struct meta_state *s, const char *db)
 {
+	const json_t *catalog = find(s, META_CATALOG, meta_catalog_name(db));
+	return !str_caseeqs(data_str(data_get(catalog, "is.properties.type")), "jdbc");
+}
+
+char *meta_external_grant_name(const struct meta_state *s, const char *db, const char *name)
+{
+	const char *suffixes = meta_has_metadata_tables(s, db) ? "$" META_IN : META_IN;
 	name = name ? name : "";
 	return *meta_db_name(db) ? xasprintf("%s" META_IN "%.*s", meta_db_name(db),
-	                                     (int)strcspn(name, "$" META_IN), name)
+	                                     (int)strcspn(name, suffixes), name)
 	                         : NULL;
 }

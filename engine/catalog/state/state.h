@@ -114,8 +114,10 @@ int64_t meta_state_warehouse(const struct meta_state *s, const char *name, struc
 int meta_warehouse_decode(struct meta_state *s, const json_t *j, struct err *err);
 
 /* external.c. A grant in an external catalog has that one's id as its db, and this name: NULL of all its databases. */
-char *meta_external_grant_name(const char *db,
+char *meta_external_grant_name(const struct meta_state *s, const char *db,
                                const char *name /* NULL: all its tables, or itself */);
+/* Returns false for a JDBC catalog, in which t$x is a table of its own. */
+bool meta_has_metadata_tables(const struct meta_state *s, const char *db);
 int64_t meta_state_catalog(const struct meta_state *s, const char *db); /* -1: there is none */
 json_t *meta_state_definitions(const struct meta_state *s, const char *kind /* NULL: all */);
 int meta_definition_decode(struct meta_state *s, const json_t *j, struct err *err);

@@ -70,7 +70,8 @@ int sql_deny(struct sql_session *s, enum meta_on on, const char *db, const char 
 	_cleanup_buf_ struct buf rights = BUF_INIT(512), active = BUF_INIT(512),
 				 idle = BUF_INIT(512);
 	autofree char *catalog = str_dup(meta_catalog_name(db));
-	const char *what = name ? name : on == META_ON_CATALOG ? catalog : db;
+	autofree char *unqualified = name ? xstrndup(name, strcspn(name, META_IN)) : NULL;
+	const char *what = name ? unqualified : on == META_ON_CATALOG ? catalog : db;
 	add_privileges(&rights, any_of);
 	meta_rdlock(m);
 	add_roles(s, true, &active);

@@ -273,8 +273,9 @@ static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
 		own.roles = granted = with_groups(a->roles, groups);
 		own.defaults = defaults = a->defaults ? with_groups(a->defaults, groups) : NULL;
 	}
-	autofree char *name = t->external ? meta_external_grant_name(t->external, t->name) : NULL;
-	autofree char *all = t->external ? meta_external_grant_name(t->external, NULL) : NULL;
+	autofree char *name =
+		t->external ? meta_external_grant_name(s, t->external, t->name) : NULL;
+	autofree char *all = t->external ? meta_external_grant_name(s, t->external, NULL) : NULL;
 	struct target named = *t;
 	named.own = name;
 	named.all = all;

@@ -37,8 +37,8 @@ static void move(struct meta_account *a, int64_t catalog, const char *from, cons
 void meta_grants_follow_rename(struct meta_state *s, const json_t *renamed)
 {
 	const char *db = data_text(renamed, "db"), *key = NULL;
-	autofree char *from = meta_external_grant_name(db, data_text(renamed, "from")),
-		      *to = meta_external_grant_name(db, data_text(renamed, "to"));
+	autofree char *from = meta_external_grant_name(s, db, data_text(renamed, "from")),
+		      *to = meta_external_grant_name(s, db, data_text(renamed, "to"));
 	void *account = NULL;
 	for (size_t at = 0; from && to && map_next(s->accounts, &at, &key, &account);)
 		move(account, meta_state_catalog(s, db), from, to,

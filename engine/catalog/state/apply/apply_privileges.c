@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/catalog/state/access/renamed_grants.h"
+#include "engine/catalog/state/level.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/access/account_status.h"
 #include "lib/base/buf.h"
@@ -325,12 +326,16 @@ static int read_place(struct meta_state *s, const json_t *p, struct meta_grant *
 		return err_set(err, SQL_ERR(1064),
 		               "Privileges cannot be granted on objects of type %.60s", words);
 	if (meta_is_external(db) && meta_state_catalog(s, db) > 0) {
-		if (name && (!*meta_db_name(db) || !*name || strpbrk(name, "$" META_IN)))
+		/* An FE of the previous release rejects each name with a dollar sign. */
+		const bool allows_dollar =
+			s->level >= META_LEVEL_21 && !meta_has_metadata_tables(s, db);
+		if (name && (!*meta_db_name(db) || !*name ||
+		             strpbrk(name, allows_dollar ? META_IN : "$" META_IN)))
 			return err_set(err, SQL_ERR(1064),
 			               "Grant the privilege on a table in a database; it also "
 			               "covers that table's metadata tables");
 		g->db = meta_state_catalog(s, db);
-		g->name = meta_external_grant_name(db, name);
+		g->name = meta_external_grant_name(s, db, name);
 		return 0;
 	}
 	if (db && !d)
