@@ -209,7 +209,7 @@ class Bench:
         for setting in ("off", "auto", "auto", "off"):
             self.set(f"{SUMMARIES} = '{setting}', enable_query_cache = false, roost_enable_result_cache = false")
             cpu[setting] += self.run(mix, self.args.reports // 30).cpu
-        self.set(f"{SUMMARIES} = DEFAULT, enable_query_cache = DEFAULT, roost_enable_result_cache = DEFAULT")
+        self.set(f"{SUMMARIES} = DEFAULT, enable_query_cache = DEFAULT")
         return f"{cpu['auto'] / cpu['off']:.2f}"
 
     def set(self, variables: str) -> None:
