@@ -182,6 +182,40 @@ static void a_dropped_backend_restarts_when_the_count_rises_again(void **state)
 	assert_int_equal(planned_backends(w), 3);
 }
 
+static void a_rising_count_waits_until_the_decommission_is_cancelled(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = cluster(-1);
+	data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(2));
+	json_t *leaving = json_array_get(data_get(w, "fe.backends"), 2);
+	json_object_set_new(leaving, "decommissioned", json_true());
+	remember_status(w);
+
+	data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(5));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_string_equal(data_text(plan, "intents.0.do"), "cancel_decommission");
+	assert_int_equal(planned_backends(w), 3);
+	json_object_set_new(leaving, "decommissioned", json_false());
+	assert_int_equal(planned_backends(w), 5);
+}
+
+static void a_hibernated_backend_is_not_lost(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = cluster(2);
+	/* The count was lowered during the hibernation, and the FE has returned first. */
+	data_set(w, "cr.spec.starRocksBeSpec.replicas", json_integer(2));
+	data_set(w, "cr.status",
+	         parse("{\"starRocksBeStatus\":{\"hibernatedReplicas\":3},"
+	               "\"conditions\":[{\"type\":\"Hibernated\",\"status\":\"True\"}]}"));
+	data_set(w, "objects.StatefulSet/c-be.spec.replicas", json_integer(0));
+	while (json_array_size(data_get(w, "pods")) > 1)
+		json_array_remove(data_get(w, "pods"), 1);
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_string_equal(condition(plan, "BackendLost", "reason"), "");
+	assert_int_equal(planned_backends(w), 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -191,6 +225,8 @@ int main(void)
 		cmocka_unit_test(unhealthy_tablets_stop_the_scale_in_of_other_backends),
 		cmocka_unit_test(a_backend_without_a_pod_is_dropped_only_when_empty),
 		cmocka_unit_test(a_dropped_backend_restarts_when_the_count_rises_again),
+		cmocka_unit_test(a_rising_count_waits_until_the_decommission_is_cancelled),
+		cmocka_unit_test(a_hibernated_backend_is_not_lost),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

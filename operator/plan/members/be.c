@@ -223,6 +223,9 @@ int64_t step_stray_backend(const struct step *s)
 	autofree char *prefix = xasprintf("%s-be-", s->m->name);
 	autofree char *domain = xasprintf("%s-be-search.%s.", s->m->name, s->m->ns);
 	int64_t highest = -1;
+	/* All BEs return from hibernation, also those above a count that was lowered meanwhile. */
+	if (s->everyday.resuming)
+		return -1;
 	DATA_EACH(row, json_object_get(step_fe(s), "backends")) {
 		struct str rest = str_of(data_text(row, "host")), label;
 		int64_t ordinal = -1;
@@ -290,9 +293,11 @@ int64_t step_be_replicas(struct step *s)
 		return approach(s, want);
 	const json_t *row = step_row_of(s, json_object_get(step_fe(s), "backends"), name);
 	const int64_t ordinal = step_ordinal(s, MODEL_BE, pod);
-	const int64_t replicas =
-		approach(s, !row && ordinal >= 0 && ordinal < want ? ordinal : want);
-	if (!s->members.decommission && (!row || data_get_bool(row, "decommissioned", false)))
+	const bool leaves = !row || data_get_bool(row, "decommissioned", false);
+	/* Only the last pod can be removed, so none is added while the FE may still drop this one. */
+	const int64_t most = row ? step_live_replicas(s, MODEL_BE, want) : ordinal;
+	const int64_t replicas = approach(s, leaves && ordinal >= 0 && most < want ? most : want);
+	if (!s->members.decommission && leaves)
 		s->members.decommission = json_deep_copy(leaving);
 	return replicas;
 }
