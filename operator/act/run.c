@@ -13,6 +13,7 @@
 #include "operator/act/lost_nodes.h"
 #include "operator/act/problems.h"
 #include "operator/act/run_priv.h"
+#include "operator/model/live.h"
 #include "operator/plan/everyday/restore.h"
 #include "operator/plan/step.h"
 #include "operator/render/catalog_key.h"
@@ -146,12 +147,14 @@ json_t *act_target(const struct act *r, const struct model_cluster *m, const jso
 	return json_pack("{s:s, s:s, s:s, s:s*, s:i, s:i, s:i, s:b, s:s, s:o*, s:o*, s:o*, s:o*, "
 	                 "s:o*, s:o*}",
 	                 "ns", m->ns, "name", m->name, "uid", m->uid, "host", ip, "query_port",
-	                 render_fe_query_port(m), "http_port", m->part[MODEL_FE].ports.http,
-	                 "host_http_port", render_fe_http_port(m), "engine", m->engine,
-	                 "cn_selector", selector, "env", env ? json_deep_copy(env) : NULL,
-	                 "root_secret", root_secret_of(m), "sql_user", step_sql_user_target(m),
-	                 "tls", tls_of(m, dns), "certificate", kube_login_certificate(m->tls, dns),
-	                 "restore", may_await ? json_true() : NULL);
+	                 model_service_port(service, "query", render_fe_query_port(m)), "http_port",
+	                 m->part[MODEL_FE].ports.http, "host_http_port",
+	                 model_service_port(service, "http", render_fe_http_port(m)), "engine",
+	                 m->engine, "cn_selector", selector, "env",
+	                 env ? json_deep_copy(env) : NULL, "root_secret", root_secret_of(m),
+	                 "sql_user", step_sql_user_target(m), "tls", tls_of(m, dns), "certificate",
+	                 kube_login_certificate(m->tls, dns), "restore",
+	                 may_await ? json_true() : NULL);
 }
 
 bool act_any_fe_ready(const json_t *world)

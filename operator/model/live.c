@@ -29,6 +29,17 @@ const char *model_set_image(const json_t *set, const char *container)
 	                    "image");
 }
 
+int model_container_port(const json_t *container, const char *name, int absent)
+{
+	return (int)data_get_int(named(data_get(container, "ports"), name), "containerPort",
+	                         absent);
+}
+
+int model_service_port(const json_t *service, const char *name, int absent)
+{
+	return (int)data_get_int(named(data_get(service, "spec.ports"), name), "port", absent);
+}
+
 bool model_pod_claims(const json_t *pod, const char *host, int64_t now_ms)
 {
 	const char *ip = data_get_str(pod, "status.podIP");

@@ -15,6 +15,9 @@ const json_t *model_container(const json_t *pod_spec, const char *name);
 const json_t *model_variable(const json_t *pod_spec, const char *container, const char *name);
 /* The image of that container in a StatefulSet or Deployment. Borrowed, or NULL. */
 const char *model_set_image(const json_t *set, const char *container);
+/* The number of the named port of a container or a Service; `absent` if it has none. */
+int model_container_port(const json_t *container, const char *name, int absent);
+int model_service_port(const json_t *service, const char *name, int absent);
 
 /* Whether a pod is, or may be, the node of that host at that time. */
 bool model_pod_claims(const json_t *pod, const char *host, int64_t now_ms);

@@ -8,6 +8,7 @@
 #include "operator/plan/change/config_copy.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/defaults.h"
+#include "operator/plan/change/ports.h"
 
 enum { FE_FRESH_MS = 30000 };
 
@@ -215,6 +216,8 @@ void step_want_as(struct step *s, enum render_object what, const struct render_v
 	enum model_role role = set_role(what);
 	if (ignored(live))
 		return;
+	if (what == RENDER_FE_SERVICE)
+		step_keep_fe_ports(s, live, desired);
 	bool held = (what == RENDER_OBSERVER_SET && !step_shape_observers(s, live, desired)) ||
 	            (role != MODEL_ROLES && !step_shape_set(s, role, live, desired));
 	if (role != MODEL_ROLES || what == RENDER_OBSERVER_SET)

@@ -6,6 +6,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "operator/model/live.h"
 #include "operator/plan/everyday/health.h"
 #include "operator/plan/everyday/restore.h"
 
@@ -111,9 +112,11 @@ static void cn_fields(const struct step *s, json_t *out)
 }
 
 /* The scaler reads them here, so that it need not watch the Service. Defaults are left out. */
-static void fe_ports(const struct model_cluster *m, json_t *out)
+static void fe_ports(const struct step *s, json_t *out)
 {
-	int query = render_fe_query_port(m), http = render_fe_http_port(m);
+	const json_t *service = step_live(s, RENDER_FE_SERVICE);
+	int query = model_service_port(service, "query", render_fe_query_port(s->m));
+	int http = model_service_port(service, "http", render_fe_http_port(s->m));
 	if (query != 9030)
 		json_object_set_new(out, "queryPort", json_integer(query));
 	if (http != 8030)
@@ -172,7 +175,7 @@ static json_t *role_status(struct step *s, enum model_role role, const char **re
 	if (role == MODEL_CN)
 		cn_fields(s, out);
 	if (role == MODEL_FE)
-		fe_ports(s->m, out);
+		fe_ports(s, out);
 	if (strcmp(phase, "running") != 0)
 		step_await(s, role, c.ready.v, c.ready.n, missing);
 	vec_free(&c.ready);

@@ -162,6 +162,36 @@ def test_wrong_edits_leave_the_cluster_working(plane, plane_namespace, tmp_path)
         assert site.sql("SELECT count(*) >= 3 FROM d.t") == ((1,),)
 
 
+@pytest.mark.long("operator")
+@pytest.mark.timeout(600)
+def test_the_service_takes_a_new_port_when_all_fes_have_it(plane, plane_namespace, tmp_path):
+    ns = plane_namespace
+
+    def frontends(port):
+        host = kubelet.call("services/c-fe-service")["spec"]["clusterIP"]
+        with (contextlib.suppress(pymysql.Error), pymysql.connect(host=host, port=port, user="root") as connection,
+              connection.cursor(pymysql.cursors.DictCursor) as cursor):
+            cursor.execute("SHOW FRONTENDS")
+            return [row["Alive"] for row in cursor.fetchall()]
+        return []
+
+    with Kubelet(plane, ns, tmp_path) as kubelet, contextlib.ExitStack() as stack:
+        stack.callback(kubelet.spawn("operator", BUILD / "roost-operator", f"--kubeconfig={plane.kubeconfig}", f"--namespace={ns}",
+                                     "--scaler-url=", "--metrics-bind-address=0", "--health-probe-bind-address=0").stop)
+        put(plane, ns, "Secret", "s3", {"unused": "key"})
+        put(plane, ns, "ConfigMap", "fe-conf", {"fe.conf": "query_port = 9030"})
+        fe = {"image": IMAGE, "replicas": 3, "configMapInfo": conf_info("fe"), "terminationGracePeriodSeconds": 5}
+        plane.apply([cr(ns, starRocksFeSpec=fe | {"secrets": KEYS_MOUNT})])
+        wait_ready(plane, ns, timeout=200)
+
+        put(plane, ns, "ConfigMap", "fe-conf", {"fe.conf": "query_port = 9031\nqe_max_connection = many"})
+        wait_until("a pod fails", lambda: "CrashLoopBackOff" in json.dumps(kubelet.items("pods")), 120, every=1)
+        assert frontends(9030).count("true") >= 2
+
+        put(plane, ns, "ConfigMap", "fe-conf", {"fe.conf": "query_port = 9031"})
+        wait_until("the new port serves", lambda: frontends(9031) == ["true"] * 3, 200, every=1)
+
+
 def look_again(plane, namespace, cns):
     """Returns when the operator has reconciled the cluster."""
     plane.kubectl("-n", namespace, "scale", "src", "c", f"--replicas={cns}")

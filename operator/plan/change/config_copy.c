@@ -101,6 +101,15 @@ static void mount_copy(const struct conf *c, const char *copy, json_t *set)
 }
 
 /* ---- which copy ---- */
+static bool is_proven(const struct step *s, const char *copy)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_pod_ready(pod) &&
+		    str_eqs(str_of(step_copy_in(data_get(pod, "spec"))), copy))
+			return true;
+	return false;
+}
+
 /* Returns whether a restart with the current file instead of the copy would change nothing. */
 static bool is_valid(const struct step *s, enum model_role role, const struct conf *c,
                      const json_t *set, const char *copy)
@@ -113,7 +122,8 @@ static bool is_valid(const struct step *s, enum model_role role, const struct co
 		return false;
 	const char *text = json_string_value(json_object_get(data_get(map, "data"), c->file.key));
 	/* A line that is not a setting can also keep a pod from starting. */
-	if (!text || (data_get_bool(map, "immutable", false) && step_has_broken_pod(s, role)))
+	if (!text || (data_get_bool(map, "immutable", false) && step_has_broken_pod(s, role) &&
+	              !is_proven(s, copy)))
 		return false;
 	return step_same_settings(s, role, str_of(text), str_of(c->content));
 }

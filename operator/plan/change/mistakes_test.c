@@ -138,10 +138,86 @@ static void no_mistake_takes_the_cluster_down(void **unused)
 	assert_int_equal(failures, 0);
 }
 
+static struct sim *halted_by(enum mistake mistake, int role)
+{
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	edit(sim, mistake, role, true);
+	run_for(sim, 30);
+	assert_int_equal(sim_running(sim, role), QUORUM);
+	return sim;
+}
+
+static void a_lost_backend_is_repaired_outside_the_maintenance_window(void **unused)
+{
+	(void)unused;
+	struct sim *sim = halted_by(WRONG_NETWORK, MODEL_BE);
+	data_set(sim->world, "cr.spec.maintenanceWindow",
+	         parse("{\"start\":\"01:00\",\"durationMinutes\":60}"));
+	edit(sim, WRONG_NETWORK, MODEL_BE, false);
+	run_for(sim, 30);
+	assert_int_equal(sim_running(sim, MODEL_BE), PODS);
+	assert_null(sim->violation);
+	sim_free(sim);
+}
+
+static void a_halted_rollout_does_not_hibernate(void **unused)
+{
+	(void)unused;
+	struct sim *sim = halted_by(WRONG_VALUE, MODEL_BE);
+	data_set(sim->world, "cr.spec.hibernate", json_true());
+	run_for(sim, 10);
+	assert_int_equal(data_get_int(sim_object(sim, sim_sets[MODEL_BE]), "spec.replicas", 0),
+	                 PODS);
+	edit(sim, WRONG_VALUE, MODEL_BE, false);
+	run_for(sim, 30);
+	assert_int_equal(data_get_int(sim_object(sim, sim_sets[MODEL_BE]), "spec.replicas", 1), 0);
+	sim_free(sim);
+}
+
+static void a_crash_does_not_roll_out_a_comment(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	const struct sim_role before = sim->role[MODEL_BE];
+	sim->role[MODEL_BE].conf = "# A comment\nmem_limit = 80%\n";
+	sim_become(sim, &sim->role[MODEL_BE].pod[0], POD_FAILING);
+	sim_operator(sim);
+	sim_settle(sim);
+	assert_string_equal(sim->role[MODEL_BE].update, before.update);
+	sim_free(sim);
+}
+
+static void assert_query_port(const struct sim *sim, int port, const char *target)
+{
+	const json_t *query = data_get(sim_object(sim, "Service/c-fe-service"), "spec.ports.2");
+	autofree char *text = json_dumps(data_get(query, "targetPort"), JSON_ENCODE_ANY);
+	assert_int_equal(data_get_int(query, "port", 0), port);
+	assert_string_equal(text, target);
+	assert_int_equal(data_get_int(sim->world, "cr.status.starRocksFeStatus.queryPort", 9030),
+	                 port);
+}
+
+static void the_service_keeps_its_port_until_all_pods_have_the_new_one(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	sim->role[MODEL_FE].conf = "query_port = 9031\nmem_limit = " WRONG "\n";
+	run_for(sim, 30);
+	assert_query_port(sim, 9030, "\"query-port\"");
+	sim->role[MODEL_FE].conf = "query_port = 9031\n";
+	sim_settle(sim);
+	assert_query_port(sim, 9031, "9031");
+	sim_free(sim);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_mistake_takes_the_cluster_down),
+		cmocka_unit_test(a_lost_backend_is_repaired_outside_the_maintenance_window),
+		cmocka_unit_test(a_halted_rollout_does_not_hibernate),
+		cmocka_unit_test(a_crash_does_not_roll_out_a_comment),
+		cmocka_unit_test(the_service_keeps_its_port_until_all_pods_have_the_new_one),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }

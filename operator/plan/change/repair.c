@@ -138,7 +138,7 @@ const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live)
 		    (!best || ordinal > step_ordinal(s, MODEL_BE, best)))
 			best = pod;
 	}
-	return best && !step_window_waits(s, live) ? best : NULL;
+	return best;
 }
 
 /* ---- halting ---- */
@@ -184,6 +184,14 @@ static bool has_failed(const struct step *s, const json_t *pod)
 {
 	return is_broken(s, pod) ||
 	       (step_pod_role(s, pod) == MODEL_BE && step_fe_lost(s, pod) && backends_stay_lost(s));
+}
+
+bool step_has_failed_pod(const struct step *s, enum model_role role)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (step_pod_role(s, pod) == role && has_failed(s, pod))
+			return true;
+	return false;
 }
 
 struct revision {

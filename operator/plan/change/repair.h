@@ -8,9 +8,12 @@
 const json_t *step_pod_to_repair(struct step *s, enum model_role role, const json_t *live);
 /* Returns whether a pod of the role fails in a way that a container restart does not fix. */
 bool step_has_broken_pod(const struct step *s, enum model_role role);
+/* Returns whether a pod of the role is broken, or is a BE that the FE has lost. */
+bool step_has_failed_pod(const struct step *s, enum model_role role);
 /* Returns whether the desired image is the one that all ready pods run, while another pod is broken. */
 bool step_undoes_image(const struct step *s, enum model_role role);
-/* Returns an outdated BE that is ready but lost to the FE, or NULL. It serves no replica, so its restart need not wait for healthy tablets. */
+/* Returns an outdated BE that is ready but lost to the FE, or NULL. It serves no replica, so its restart waits neither for healthy
+ * tablets nor for the maintenance window. */
 const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live);
 
 /* Under OnDelete, every pod that restarts gets the new template. While that template is unproven or fails, the rollout therefore halts:

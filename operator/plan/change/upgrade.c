@@ -510,7 +510,7 @@ static bool may_repair(const struct step *s, enum model_role role, const json_t 
 	                                           data_get_int(live, "status.replicas", 0)
 	                                 : ours_to_roll(&s->m->part[role]) &&
 	                                           data_get_int(live, "spec.replicas", 1) > 1;
-	return harmless && step_has_broken_pod(s, role);
+	return harmless && step_has_failed_pod(s, role);
 }
 
 void step_tell_order(struct step *s)

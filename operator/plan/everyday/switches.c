@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "operator/plan/change/data_volumes.h"
 #include "operator/plan/change/level.h"
+#include "operator/plan/change/repair.h"
 #include "operator/plan/everyday/root.h"
 
 #define NOTE "hibernatedReplicas"
@@ -99,6 +100,17 @@ void step_rest_status(const struct step *s, json_t *status)
 	}
 }
 
+/* A set without pods forgets its working revision, so all of them would resume with the failing template. */
+static bool awaits_rollout(struct step *s, enum model_role role)
+{
+	const json_t *live = step_live(s, RENDER_ROLE_SET(role));
+	if (!step_is_halted(live) || !step_is_rolling(s, role, live))
+		return false;
+	step_wait(s, "hibernating: %s pods stop once their rollout is no longer halted",
+	          MODEL_ROLE_NAME[role]);
+	return true;
+}
+
 /* CN first, then BE, then FE: nobody is asked by a node that is still there. */
 static int64_t going_to_sleep(struct step *s, enum model_role role)
 {
@@ -115,7 +127,7 @@ static int64_t going_to_sleep(struct step *s, enum model_role role)
 			return have;
 		}
 	}
-	if (step_data_stays_awake(s, role))
+	if (step_data_stays_awake(s, role) || awaits_rollout(s, role))
 		return have;
 	if (role != MODEL_CN && have > 0 && noted(s, role) != have) {
 		step_wait(s, "hibernating: the number of %s pods is noted first",
