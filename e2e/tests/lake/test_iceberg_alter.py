@@ -445,6 +445,22 @@ def test_policies_follow_a_table_and_stay_with_its_name(lake):
                         "WHERE ref_object_name LIKE 'payroll%'")) == {("payroll", "TABLE", "YES"), ("payroll_backup", "TABLE", "NO")}
 
 
+def test_a_grant_does_not_drop_a_table_with_a_dollar_suffix(lake):
+    other = lake.judges["rest"].create_table("d.firm$pay", Table(lake, "rest", "firm", "(k INT)").load().schema())
+    lake.sql("GRANT DROP ON TABLE d.firm TO tom", database="rest.d")
+    lake.refused("DROP TABLE rest.d.`firm$pay`", 1235, user="tom")
+    lake.judges["rest"].drop_table(other.name())
+
+
+@pytest.mark.parametrize("kind", ["TABLE", "VIEW"])
+def test_a_drop_of_a_metadata_table_keeps_the_policies(lake, kind):
+    t = Table(lake, "glue", f"kept_{kind.lower()}", "(entity STRING)")
+    t.alter("ADD ROW ACCESS POLICY p.domestic ON (entity)")
+    succeeds(lambda: lake.sql(f"DROP {kind} IF EXISTS glue.d.`{t.short}$snapshots`"))
+    assert lake.sql("SELECT ref_object_type, is_inherited FROM information_schema.policy_references "
+                    f"WHERE ref_object_name = '{t.short}'") == (("TABLE", "NO"),)
+
+
 def test_names_that_differ_in_case_share_policies(lake):
     t, plain = protected(lake, "wages"), Table(lake, "rest", "plain", "AS SELECT 'DE' entity, 1 pay")
     t.refuses("RENAME PLAIN", "differs only in case", user="mia")

@@ -325,6 +325,14 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 	if (x->m.kind == &metastore_jdbc && st->kind != SQL_STATEMENT_REFRESH)
 		return sql_external_result(x,
 		                           err_set(err, -ENOTSUP, "a JDBC catalog is read-only"));
+	const bool drops =
+		st->kind == SQL_STATEMENT_DROP_TABLE || st->kind == SQL_STATEMENT_DROP_VIEW;
+	/* The name t$x has the grants and policies of t, but the metastore may have another table under it. */
+	if (drops && strchr(name.table, '$'))
+		return sql_external_result(
+			x,
+			err_set(err, -ENOTSUP,
+		                "a name with $ denotes a metadata table, which cannot be dropped"));
 	if (st->kind >= SQL_STATEMENT_UPDATE && st->kind <= SQL_STATEMENT_MERGE)
 		return SQL_NOT_MINE;
 	if (st->kind == SQL_STATEMENT_CREATE_TABLE) {
@@ -341,8 +349,7 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 		             ? 0
 		             : sql_external_result(x, rc);
 	}
-	if (rc == 0 &&
-	    (st->kind == SQL_STATEMENT_DROP_TABLE || st->kind == SQL_STATEMENT_DROP_VIEW))
+	if (rc == 0 && drops)
 		rc = sql_policies_external_dropped(s, db, st->name, err);
 	if (name.table)
 		lake_forget(s->server->lake, lake_id(&name));
