@@ -17,7 +17,7 @@ static void clear(struct sql_entry *e)
 	free(p->types);
 }
 
-const struct sql_entry_type sql_plan_entry = { sizeof(struct sql_plan), clear };
+const struct sql_entry_type sql_plan_entry = { .size = sizeof(struct sql_plan), .clear = clear };
 
 struct instance {
 	struct sql_plan plan;
@@ -31,7 +31,8 @@ static void clear_instance(struct sql_entry *e)
 
 struct sql_plan *sql_plan_instance(struct sql_plan *p, const struct sql_dependencies *dependencies)
 {
-	static const struct sql_entry_type type = { sizeof(struct instance), clear_instance };
+	static const struct sql_entry_type type = { .size = sizeof(struct instance),
+		                                    .clear = clear_instance };
 	struct instance *in = sql_entry_new(&type, dependencies);
 	const size_t header = sizeof(struct sql_entry); /* Other threads change p's. */
 	memcpy((char *)&in->plan + header, (const char *)p + header, sizeof(*p) - header);

@@ -17,7 +17,8 @@ static void clear(struct sql_entry *e)
 	free(r->rows);
 }
 
-const struct sql_entry_type sql_result_entry = { sizeof(struct sql_result), clear };
+const struct sql_entry_type sql_result_entry = { .size = sizeof(struct sql_result),
+	                                         .clear = clear };
 
 void sql_result_drop(struct sql_result *r)
 {

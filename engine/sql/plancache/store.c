@@ -11,11 +11,11 @@
 #include "lib/base/lru.h"
 
 /* The sessions of one key may be asked different questions, for example if a policy exempts some of them. */
-enum { SIGNPOSTS = 4, DERIVED_KEY = 80 };
+enum { SIGNPOSTS = 4, DERIVED_KEY = 80, NOTES_SHARE = 4 };
 
 struct sql_store {
 	pthread_mutex_t lock;
-	struct lru *by_key;
+	struct lru *by_key, *notes;
 	size_t unit;
 	int64_t max_age_ms;
 };
@@ -60,6 +60,7 @@ struct sql_store *sql_store_new(size_t units, size_t unit, int64_t max_age_ms)
 	struct sql_store *s = xcalloc(1, sizeof(*s));
 	(void)pthread_mutex_init(&s->lock, NULL);
 	s->by_key = lru_new(units, drop);
+	s->notes = lru_new(units / NOTES_SHARE, drop);
 	s->unit = unit;
 	s->max_age_ms = max_age_ms;
 	return s;
@@ -70,6 +71,7 @@ void sql_store_free(struct sql_store *s)
 	if (!s)
 		return;
 	lru_free(s->by_key);
+	lru_free(s->notes);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s);
 }
@@ -79,17 +81,24 @@ size_t sql_store_bytes(struct sql_store *s)
 	if (!s)
 		return 0;
 	(void)pthread_mutex_lock(&s->lock);
-	const size_t units = lru_weight(s->by_key);
+	const size_t units = lru_weight(s->by_key) + lru_weight(s->notes);
 	(void)pthread_mutex_unlock(&s->lock);
 	return units * s->unit;
 }
 
-static struct sql_entry *fetch(struct sql_store *s, const char *key)
+static struct lru *list_of(const struct sql_store *s, const struct sql_entry_type *type)
+{
+	return type->is_note ? s->notes : s->by_key;
+}
+
+/* The entry may have another type of the same list. */
+static struct sql_entry *fetch(struct sql_store *s, const struct sql_entry_type *type,
+                               const char *key)
 {
 	(void)pthread_mutex_lock(&s->lock);
-	struct sql_entry *e = lru_get(s->by_key, key);
+	struct sql_entry *e = lru_get(list_of(s, type), key);
 	if (e && s->max_age_ms && clock_mono_ms() - e->made_ms > s->max_age_ms) {
-		lru_del(s->by_key, key);
+		lru_del(list_of(s, type), key);
 		e = NULL;
 	}
 	if (e)
@@ -103,7 +112,7 @@ static void insert(struct sql_store *s, const char *key, struct sql_entry *e, si
 	/* The key is stored twice. */
 	bytes += e->type->size + 2 * strlen(key) + sql_dependencies_bytes(&e->dependencies);
 	(void)pthread_mutex_lock(&s->lock);
-	lru_put(s->by_key, key, e, (bytes + s->unit - 1) / s->unit);
+	lru_put(list_of(s, e->type), key, e, (bytes + s->unit - 1) / s->unit);
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
@@ -167,11 +176,11 @@ void *sql_store_get(struct sql_store *s, const char *key, const struct sql_entry
 	for (unsigned i = 0; s && is_signpost && i < SIGNPOSTS; i++) {
 		_cleanup_(sql_dependencies_clear) struct sql_dependencies answered = { 0 };
 		_cleanup_(sql_entry_dropp) struct sql_entry *e =
-			fetch(s, signpost_key(key, i, derived));
+			fetch(s, type, signpost_key(key, i, derived));
 		is_signpost = e && e->type == &signpost_type;
 		if (is_signpost && answer_signpost(&e->dependencies, resolver, &answered)) {
 			sql_entry_drop(e);
-			e = fetch(s, derive_key('v', key, &answered, derived));
+			e = fetch(s, type, derive_key('v', key, &answered, derived));
 		}
 		if (e && e->type == type &&
 		    sql_dependencies_hold(&e->dependencies, resolver, &answered))
@@ -187,7 +196,7 @@ static unsigned choose_signpost(struct sql_store *s, const char *key, uint64_t q
 	int64_t oldest_ms = INT64_MAX;
 	for (unsigned i = 0; i < SIGNPOSTS; i++) {
 		_cleanup_(sql_entry_dropp) struct sql_entry *e =
-			fetch(s, signpost_key(key, i, derived));
+			fetch(s, &signpost_type, signpost_key(key, i, derived));
 		if (!e || e->type != &signpost_type ||
 		    ((const struct signpost *)e)->questions == questions)
 			return i;
@@ -221,7 +230,7 @@ bool sql_store_has_seen(struct sql_store *s, const char *key)
 {
 	char derived[DERIVED_KEY];
 	_cleanup_(sql_entry_dropp) struct sql_entry *e =
-		fetch(s, derive_key('s', key, NULL, derived));
+		fetch(s, &sighting_type, derive_key('s', key, NULL, derived));
 	return e != NULL;
 }
 
@@ -232,7 +241,7 @@ bool sql_store_recurs(struct sql_store *s, const char *key,
 	if (!s)
 		return false;
 	_cleanup_(sql_entry_dropp) struct sql_entry *e =
-		fetch(s, derive_key('s', key, dependencies, derived));
+		fetch(s, &sighting_type, derive_key('s', key, dependencies, derived));
 	if (!e)
 		insert(s, derived, sql_entry_new(&sighting_type, NULL), 0);
 	return e != NULL;
@@ -244,7 +253,8 @@ static void clear_blob(struct sql_entry *e)
 	free((char *)((struct sql_blob *)e)->bytes.p);
 }
 
-static const struct sql_entry_type blob_type = { sizeof(struct sql_blob), clear_blob };
+static const struct sql_entry_type blob_type = { .size = sizeof(struct sql_blob),
+	                                         .clear = clear_blob };
 
 struct sql_blob *sql_blob_get(struct sql_store *s, const char *key, struct sql_resolver resolver)
 {

@@ -15,6 +15,8 @@ struct sql_entry_type {
 	size_t size;
 	/* This optional callback frees the type's own members. */
 	void (*clear)(struct sql_entry *e);
+	/* Notes have no dependencies, and get a further quarter of the capacity so that they evict only each other. */
+	bool is_note;
 };
 
 struct sql_entry { /* This header is the first member of each entry type. */

@@ -55,6 +55,26 @@ static void every_kind_invalidates(void **state)
 	}
 }
 
+static void notes_evict_only_notes(void **state)
+{
+	(void)state;
+	static const struct sql_entry_type note = { .size = sizeof(struct sql_entry),
+		                                    .is_note = true };
+	_cleanup_(sql_store_freep) struct sql_store *store = sql_store_new(UNITS, UNIT, 0);
+	struct session s = { 0 };
+	char key[16];
+	put(store, "k", "a", &s, 0);
+	for (unsigned i = 0; i < 2 * UNITS; i++) {
+		(void)snprintf(key, sizeof(key), "note %u", i);
+		sql_store_put(store, key, sql_entry_new(&note, NULL), 0);
+	}
+	assert_int_equal(get(store, "k", &s), 'a');
+	_cleanup_(sql_entry_dropp) struct sql_entry *last =
+		sql_store_get(store, key, &note, (struct sql_resolver){ answer, &s });
+	assert_non_null(last);
+	assert_int_equal(sql_store_bytes(store), (1 + UNITS / 4) * UNIT);
+}
+
 static void variants_with_other_questions_coexist(void **state)
 {
 	(void)state;
@@ -126,6 +146,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_kind_invalidates),
+		cmocka_unit_test(notes_evict_only_notes),
 		cmocka_unit_test(variants_with_other_questions_coexist),
 		cmocka_unit_test(two_answers_to_one_question_are_not_stored),
 		cmocka_unit_test(the_least_recently_used_is_evicted),

@@ -163,7 +163,8 @@ static void clear_tree(struct sql_entry *e)
 	json_decref(((struct known_tree *)e)->shape.values);
 }
 
-static const struct sql_entry_type tree_entry = { sizeof(struct known_tree), clear_tree };
+static const struct sql_entry_type tree_entry = { .size = sizeof(struct known_tree),
+	                                          .clear = clear_tree };
 
 static void known_tree_drop(struct known_tree *t)
 {

@@ -65,7 +65,8 @@ struct last_run {
 	uint64_t definitions;   /* The log index of the latest change. */
 	uint64_t variant, rows; /* Hashes that do not depend on the order. */
 };
-static const struct sql_entry_type last_run_entry = { .size = sizeof(struct last_run) };
+static const struct sql_entry_type last_run_entry = { .size = sizeof(struct last_run),
+	                                              .is_note = true };
 
 static struct last_run *new_last_run(const struct sql_dependencies *all)
 {
