@@ -19,6 +19,31 @@ const char *conf_aws_env(const char *name, const char *absent)
 	return value && *value ? value : absent;
 }
 
+/* As for the AWS SDK for Java, "#" or ";" after a blank starts a comment. */
+static struct str without_comment(struct str value)
+{
+	for (size_t i = 1; i < value.len; i++)
+		if ((value.p[i] == '#' || value.p[i] == ';') &&
+		    isblank((unsigned char)value.p[i - 1]))
+			return (struct str){ value.p, i };
+	return value;
+}
+
+/* Any blanks may follow the word "profile", and the name after it may be quoted. */
+static bool is_section(struct str head, const char *section)
+{
+	const size_t word = strlen("profile");
+	if (!str_starts(str_of(section), "profile "))
+		return str_eqs(head, section);
+	if (!str_starts(head, "profile") || head.len == word ||
+	    !isblank((unsigned char)head.p[word]))
+		return false;
+	struct str name = str_trim((struct str){ head.p + word, head.len - word });
+	if (name.len > 1 && (*name.p == '"' || *name.p == '\'') && name.p[name.len - 1] == *name.p)
+		name = (struct str){ name.p + 1, name.len - 2 };
+	return str_eqs(name, section + word + 1);
+}
+
 /* As for the AWS CLI, a key has any case and ends at "=" or ":". Returns false for a line without either. */
 static bool read_setting(struct str line, json_t *profile)
 {
@@ -30,8 +55,10 @@ static bool read_setting(struct str line, json_t *profile)
 	autofree char *key = str_dup(str_trim((struct str){ line.p, n }));
 	for (char *c = key; *c; c++)
 		*c = (char)tolower((unsigned char)*c);
-	const struct str value = str_trim((struct str){ line.p + n + 1, line.len - n - 1 });
-	(void)json_object_set_new(profile, key, json_stringn(value.p, value.len));
+	autofree char *value = str_dup(
+		str_trim(without_comment((struct str){ line.p + n + 1, line.len - n - 1 })));
+	/* A value that is not UTF-8 stays as an empty one, so that the profile is rejected. */
+	(void)json_object_set_new(profile, key, data_json_string(value, ""));
 	return true;
 }
 
@@ -50,8 +77,8 @@ void conf_aws_read_section(struct str text, const char *section, json_t **profil
 		const size_t indent = (size_t)(rest.p - line.p);
 		if (*rest.p == '[') {
 			(void)str_split(&rest, ']', &head);
-			inside = str_eqs(str_trim((struct str){ head.p + 1, head.len - 1 }),
-			                 section);
+			inside = is_section(str_trim((struct str){ head.p + 1, head.len - 1 }),
+			                    section);
 			key_indent = SIZE_MAX;
 			if (inside && !*profile)
 				*profile = json_object();
@@ -70,6 +97,9 @@ static int read_file(const char *variable, const char *name, const char *section
 	const char *home = conf_aws_env("HOME", NULL);
 	autofree char *usual = home ? xasprintf("%s/.aws/%s", home, name) : NULL;
 	const char *path = conf_aws_env(variable, usual);
+	autofree char *expanded =
+		home && str_starts(str_of(path), "~/") ? xasprintf("%s%s", home, path + 1) : NULL;
+	path = expanded ? expanded : path;
 	int rc = path ? fd_read_file(path, &text, err) : 0;
 	/* A container's user may have a HOME that it cannot read. */
 	if (rc == -ENOENT || rc == -ENOTDIR ||
@@ -86,9 +116,11 @@ int conf_aws_profile(const char *name, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *profile = NULL;
 	autofree char *section = xasprintf("profile %s", name);
-	int rc = read_file("AWS_CONFIG_FILE", "config", section, &profile, err);
-	if (rc == 0 && strcmp(name, "default") == 0)
+	int rc = 0;
+	if (strcmp(name, "default") == 0)
 		rc = read_file("AWS_CONFIG_FILE", "config", name, &profile, err);
+	if (rc == 0)
+		rc = read_file("AWS_CONFIG_FILE", "config", section, &profile, err);
 	if (rc == 0)
 		rc = read_file("AWS_SHARED_CREDENTIALS_FILE", "credentials", name, &profile, err);
 	if (rc == 0)

@@ -13,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct str text = { size ? (const char *)data : "", size };
 	json_t *profile = NULL;
 	conf_aws_read_section(text, "default", &profile);
+	conf_aws_read_section(text, "profile default", &profile);
 	json_decref(profile);
 	if (conf_parse(text, "fuzz", &c, &err) < 0)
 		return 0;

@@ -87,6 +87,56 @@ static void spellings(void **state)
 	}
 }
 
+static void check_role(const char *text)
+{
+	char path[] = "/tmp/roost-aws-XXXXXX";
+	_cleanup_json_ json_t *profile = NULL;
+	clearenv();
+	put_file("AWS_CONFIG_FILE", path, text);
+	const int rc = conf_aws_profile("default", &profile, &(struct err)ERR_INIT);
+	unlink(path);
+	assert_int_equal(rc, 0);
+	assert_string_equal(data_text(profile, "role_arn"), "ROLE");
+}
+
+static void section_names(void **state)
+{
+	(void)state;
+	check_role("[profile \t default]\nrole_arn = ROLE\n");
+	check_role("[profile \"default\"]\nrole_arn = ROLE\n");
+}
+
+static void the_prefixed_default_section_wins(void **state)
+{
+	(void)state;
+	check_role("[default]\nrole_arn = OLD\n[profile default]\nrole_arn = ROLE\n");
+}
+
+static void comments_after_values(void **state)
+{
+	(void)state;
+	check_role("[default]\nrole_arn = ROLE # f\xFCr Berichte\n");
+	check_role("[default]\nrole_arn = ROLE\t; reports\n");
+}
+
+/* Kubernetes and systemd do not expand a tilde in a variable, but the SDKs do. */
+static void a_tilde_is_the_home_directory(void **state)
+{
+	char path[] = "/tmp/roost-aws-XXXXXX";
+	_cleanup_json_ json_t *profile = NULL;
+	(void)state;
+	clearenv();
+	put_file("AWS_SHARED_CREDENTIALS_FILE", path, credentials);
+	autofree char *short_path = xasprintf("~%s", path + strlen("/tmp"));
+	setenv("AWS_SHARED_CREDENTIALS_FILE", short_path, 1);
+	setenv("AWS_CONFIG_FILE", "/dev/null", 1);
+	setenv("HOME", "/tmp", 1);
+	const int rc = conf_aws_profile("finance", &profile, &(struct err)ERR_INIT);
+	unlink(path);
+	assert_int_equal(rc, 0);
+	assert_string_equal(data_text(profile, "aws_access_key_id"), "FINANCE");
+}
+
 static void a_named_file_must_be_readable(void **state)
 {
 	enum { NOBODY = 65534 };
@@ -110,6 +160,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(profiles),
 		cmocka_unit_test(spellings),
+		cmocka_unit_test(section_names),
+		cmocka_unit_test(the_prefixed_default_section_wins),
+		cmocka_unit_test(comments_after_values),
+		cmocka_unit_test(a_tilde_is_the_home_directory),
 		cmocka_unit_test(a_named_file_must_be_readable),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
