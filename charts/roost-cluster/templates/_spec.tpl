@@ -27,6 +27,9 @@
 {{- $_ := set $fields (print $role "EnvVars") (include "roost.valueTexts" $given.env | fromYamlArray) }}
 {{- $_ := set $fields "tolerations" (include "roost.valueTexts" $given.tolerations | fromYamlArray) }}
 {{- $_ := set $fields "nodeSelector" (include "roost.texts" $given.nodeSelector | fromYaml) }}
+{{- range $fields.storageVolumes }}
+{{- if and $cluster.storageClassName (not (or .storageClassName .hostPath .csi)) }}{{ $_ := set . "storageClassName" $cluster.storageClassName }}{{ end }}
+{{- end }}
 {{- $peers := dict "matchLabels" (dict "app.starrocks.ownerreference/name" (print $cluster.name "-" $role)) }}
 {{- range $fields.topologySpreadConstraints }}
 {{- if not (hasKey . "labelSelector") }}{{ $_ := set . "labelSelector" $peers }}{{ end }}
@@ -66,10 +69,13 @@ The user's entries stay first, so a list that repeats the generated entries is u
 {{- range $volumes }}
 {{- if eq (clean (toString .mountPath)) $path }}true{{ end }}
 {{- end }}
-{{- $settings := regexFindAll `(?m)^\s*(meta_dir|storage_root_path)\s*=.*$` ((get $cluster $role).conf | default "") -1 }}
+{{- $key := eq $role "fe" | ternary "meta_dir" "storage_root_path" }}
+{{- $setting := regexFindAll (printf `(?m)^\s*%s\s*=.*$` $key) ((get $cluster $role).conf | default "") -1 | last | default "" }}
 {{- $default := printf `[=;]\s*((/opt/starrocks|\$\{STARROCKS_ROOT\})/+%s|\$\{(STARROCKS|DORIS)_HOME\})/+%s\s*([/,;]|$)` $role (base $path) }}
-{{- $elsewhere := and $settings (not (regexMatch $default (last $settings | default ""))) }}
-{{- if and $volumes $elsewhere }}true{{ end }}
+{{- $elsewhere := and (regexMatch `=\s*\S` $setting) (not (regexMatch $default $setting)) }}
+{{- /* Another variable may stand for the default directory. */}}
+{{- $unknown := regexReplaceAll `\$\{(STARROCKS_ROOT|STARROCKS_HOME|DORIS_HOME)\}` $setting "" | contains "${" }}
+{{- if and $elsewhere (or $own.storageVolumes (and $volumes (not $unknown))) }}true{{ end }}
 {{- /* A list under cluster.spec may be complete, and an existing StatefulSet cannot get another claim. */}}
 {{- range $own.storageVolumes }}
 {{- if or $own.configMapInfo (hasPrefix (print (clean (toString .mountPath)) "/") $path) }}true{{ end }}

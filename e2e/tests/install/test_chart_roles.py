@@ -108,10 +108,19 @@ def test_lists_of_the_spec_are_merged():
     ("storage_root_path = /opt/starrocks/be/storage0", "/opt/starrocks/be/storage0", False),
     ("storage_root_path = ${STARROCKS_HOME}/storage;/data\nmem_limit = 1G", "/data", True),
     ("storage_root_path = ${STARROCKS_ROOT}/be/storage", "/log", True),
+    ("storage_root_path = ${DATA}", "/log", True), ("storage_root_path =\nmem_limit = 1G", "/log", True),
+    ("meta_dir = /meta", "/log", True), ("storage_root_path = ${STARROCKS_HOME}/disk", "/opt/starrocks/be/disk", False),
     ("storage_root_path = /data; /opt/starrocks/be/storage\n", "/data", True)])
 def test_the_generated_volume_stays_while_it_holds_data(conf, path, kept):
     be = spec_of({"be": {"conf": conf, "storageVolumes": [volume("mine", path)]}})["starRocksBeSpec"]
     assert [v["name"] for v in be["storageVolumes"]] == ["mine", "be-data"][:1 + kept]
+
+
+def test_a_roles_volumes_have_the_clusters_storage_class():
+    volumes = [volume("data", "/opt/starrocks/be/storage"), volume("log", "/log") | {"storageClassName": "slow"},
+               {"name": "host", "mountPath": "/host", "hostPath": {"path": "/mnt"}}]
+    be = spec_of({"storageClassName": "encrypted", "be": {"storageVolumes": volumes}})["starRocksBeSpec"]
+    assert [v.get("storageClassName") for v in be["storageVolumes"]] == ["encrypted", "slow", None]
 
 
 def test_a_further_volume_keeps_the_generated_one_with_an_own_config_map():
