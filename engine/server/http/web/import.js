@@ -86,15 +86,22 @@ importFields.sheet.addEventListener("change", () => {
   showImport();
   report("import-status", "The options for rows were reset for this sheet.");
 });
+// A preview, and the consent to a doubt or to changed values, belong to one table.
+for (const field of [importFields.db, importFields.table]) field.addEventListener("change", () => {
+  if (!$("import-report").textContent.trim()) return;
+  for (const name of ["accept", "widen", "round"]) importFields[name].value = "";
+  showImport();
+  report("import-status", "Accepted doubts, widening and rounding were reset for this table.");
+});
+// Escape would hide the outcome, and the import would later change the editor's database.
+$("import").addEventListener("close", () => upload && $("import").showModal());
 $("import-open").addEventListener("click", () => {
   if (!me) return signIn();
-  if (!upload) {
-    $("import-form").reset();
-    forgetFile();
-    showImport();
-    report("import-status", "");
-    importFields.db.value = $("db").value;
-  }
+  $("import-form").reset();
+  forgetFile();
+  showImport();
+  report("import-status", "");
+  importFields.db.value = $("db").value;
   $("import").showModal();
 });
 $("import-close").addEventListener("click", () => upload ? upload.abort() : $("import").close());
