@@ -130,6 +130,30 @@ def test_rows_to_omit_end_with_their_sheet(engine, page, tmp_path):
     assert stored(engine) == [20, 45]
 
 
+def test_consent_and_the_preview_end_with_their_table(engine, page, tmp_path):
+    (tmp_path / "a.csv").write_text("k\n20\n")
+    engine.sql("CREATE TABLE d.wide (k INT, amount INT)")
+    page.click("button", "Import file")
+    choose_file(page, tmp_path / "a.csv", "t")
+    page.run("importFields.accept.value = 'missing-columns'")
+    page.click("#import button", "Preview")
+    page.shows("import-report", "Appending")
+    page.run("importFields.table.value = 'wide'; importFields.table.dispatchEvent(new Event('change'))")
+    preview = page.text("import-details")
+    page.click("button", "Import")
+    page.wait("upload === null")
+    assert (engine.sql("SELECT * FROM d.wide"), preview) == ((), "")
+
+
+def test_escape_does_not_hide_a_running_import(page, tmp_path):
+    (tmp_path / "a.csv").write_text("k\nnot a number\n")
+    page.click("button", "Import file")
+    choose_file(page, tmp_path / "a.csv", "t")
+    page.run("$('import-run').click(); $('import').close()")
+    page.wait("upload === null")
+    assert page.run("[$('import').open, $('import-status').className]") == [True, "why"]
+
+
 def test_preview_knows_the_existing_table(engine, page, tmp_path):
     (tmp_path / "a.csv").write_text("k\n20\n")
     page.click("button", "Import file")
@@ -146,6 +170,9 @@ def test_preview_knows_the_existing_table(engine, page, tmp_path):
     ("BEGIN; INSERT INTO t VALUES (1); INSERT INTO t VALUES (2); CREATE TABLE t (k INT)", "the earlier ones have run", [1, 2]),
     ("BEGIN; INSERT INTO t VALUES (1); GRANT SELECT ON d.t TO ann; SELECT missing", "Statement 3 is not transactional", []),
     ("BEGIN; SHOW TABLES; SET @a = 1; GRANT SELECT ON d.t TO ann; INSERT INTO t VALUES (1)", "Statement 4 is not transactional", []),
+    ("BEGIN; INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2)", "from statement 4 on were not stored", [1]),
+    ("BEGIN; GRANT SELECT ON d.t TO ann; INSERT INTO t VALUES (1); GRANT DELETE ON d.t TO ann; SELECT missing",
+     "2 statements between 2 and 4 are not transactional", []),
     ("BEGIN; INSERT INTO t VALUES (1); COMMIT", "3 statements; OK in", [1]),
 ])
 def test_the_status_line_after_a_transaction(engine, page, script, words, rows):
@@ -162,6 +189,27 @@ def test_the_status_line_after_stop(engine, page):
     page.click("button", "Stop")
     page.shows("told", "Stopped. Statement 4 failed and its transaction was rolled back, so the writes from statement 3 on were not stored")
     assert stored(engine) == [1]
+
+
+def test_stop_works_if_it_reaches_another_fe(engine, page):
+    page.ask(f"{ENDLESS}; INSERT INTO t VALUES (1)", "tasks done")
+    real = page.run("running.id")
+    page.run("running.id = 'unknown'")  # Another FE behind the same Service does not know the run either.
+    try:
+        page.click("button", "Stop")
+        page.shows("told", "closed to stop the run")
+        engine.wait("the query ends", lambda: not engine.sql("SHOW RUNNING QUERIES"))
+    finally:
+        missed = call(engine, "POST", "v1/catalogs/default_catalog/sql", {"cancel": real})
+    assert missed.headers["Connection"] == "close" and stored(engine) == []
+
+
+def test_the_last_insert_id_carries_over(engine, page):
+    engine.sql("CREATE TABLE d.invoices (id BIGINT NOT NULL AUTO_INCREMENT, k INT) PRIMARY KEY (id)")
+    page.ask("INSERT INTO invoices (k) VALUES (7)", "1 row affected")
+    reload(page)
+    page.ask("INSERT INTO t (k) SELECT last_insert_id()", "1 row affected")
+    assert stored(engine) == [engine.sql("SELECT id FROM d.invoices")[0][0]]
 
 
 def test_the_end_of_a_run_keeps_what_was_chosen_meanwhile(page):

@@ -64,14 +64,19 @@ static void remove_run(const struct front_statement *s)
 }
 
 /* Unlike a closed connection, this leaves the client the response, which reports what was stored. */
-static void cancel_run(struct front *f, const char *user, const char *id)
+static void cancel_run(struct front *f, struct http_req *r, const char *user, const char *id)
 {
+	bool found = false;
 	pthread_mutex_lock(&f->runs_lock);
 	for (size_t i = 0; i < f->runs.n; i++)
 		if (strcmp(f->runs.v[i]->user, user) == 0 &&
 		    data_is(f->runs.v[i]->request, "runId", id))
-			f->runs.v[i]->cancelled = true;
+			f->runs.v[i]->cancelled = found = true;
 	pthread_mutex_unlock(&f->runs_lock);
+	/* Behind a load balancer, only a new connection can reach the FE that has the run. */
+	if (!found)
+		http_answer_header(r, "Connection", "close");
+	front_answer(r, 200, json_pack("{s:s, s:b}", "status", "OK", "found", found));
 }
 
 static void *run(void *arg)
@@ -149,8 +154,7 @@ void front_sql(void *arg, struct http_req *r)
 	           !json_is_object(request)) {
 		refuse(r, 400, err.msg[0] ? err.msg : "a JSON object is wanted");
 	} else if (*data_text(request, "cancel")) {
-		cancel_run(f, user, data_text(request, "cancel"));
-		front_answer(r, 200, json_pack("{s:s}", "status", "OK"));
+		cancel_run(f, r, user, data_text(request, "cancel"));
 	} else if (atomic_fetch_add(&f->statements, 1) >= statements_max(f) ||
 	           atomic_load(&f->stopping)) {
 		atomic_fetch_sub(&f->statements, 1);

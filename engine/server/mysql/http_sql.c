@@ -253,7 +253,9 @@ static void locate_error(const struct wire_http_sql *q, size_t statement, struct
 /* The uncommitted writes of a script, as of its last statement that succeeded. */
 struct pending {
 	size_t since; /* The number of the first statement that made one; 0 if there are none. */
-	size_t immediate; /* The number of the transaction's first statement that no rollback undoes, such as GRANT; or 0. */
+	struct {
+		size_t n, first, last;
+	} immediate; /* The transaction's statements that no rollback undoes, such as GRANT. */
 	VEC(int64_t) txns;
 };
 
@@ -266,8 +268,12 @@ static void note_pending(struct pending *p, const struct json_sink *s, size_t st
 {
 	const struct sql_txn *t = &s->session->txn;
 	const bool defines = s->session->defines && !s->n; /* SHOW and EXPLAIN have columns. */
-	if (!t->open || !p->immediate)
-		p->immediate = t->open && defines ? statement : 0;
+	if (!t->open) {
+		p->immediate.n = 0;
+	} else if (defines) {
+		p->immediate.first = p->immediate.n++ ? p->immediate.first : statement;
+		p->immediate.last = statement;
+	}
 	if (!t->parts.n || !p->since)
 		p->since = t->parts.n ? statement : 0;
 	p->txns.n = 0;
@@ -284,12 +290,21 @@ static bool was_committed(const struct pending *p, struct meta *m)
 	return false;
 }
 
-/* Returns a sentence to append to the report of a rollback; malloc'd. */
-static char *immediate_note(const struct pending *p)
+/* Returns the end of the report of a rollback: what it undid, and what it could not; malloc'd. */
+static char *rollback_note(const struct pending *p)
 {
-	return p->immediate ? xasprintf(". Statement %zu is not transactional, and stays in effect",
-	                                p->immediate)
-	                    : xstrdup("");
+	autofree char *undone =
+		p->since ? xasprintf(", so the writes from statement %zu on were not stored",
+	                             p->since)
+			 : xstrdup("");
+	if (!p->immediate.n)
+		return TAKE_PTR(undone);
+	if (p->immediate.n == 1)
+		return xasprintf("%s. Statement %zu is not transactional, and stays in effect",
+		                 undone, p->immediate.first);
+	return xasprintf("%s. %zu statements between %zu and %zu are not transactional, and stay "
+	                 "in effect",
+	                 undone, p->immediate.n, p->immediate.first, p->immediate.last);
 }
 
 /* Adds to a statement's error what became of the statements before it. */
@@ -306,20 +321,18 @@ static int explain_failure(const struct sql_session *s, const struct pending *p,
 		                "Statement %zu failed, and it is unknown whether the writes from "
 		                "statement %zu on were stored",
 		                statement, p->since);
-	autofree char *note = immediate_note(p);
-	return err_wrap(err,
-	                "Statement %zu failed and its transaction was rolled back, so the writes "
-	                "from statement %zu on were not stored%s",
-	                statement, p->since, note);
+	autofree char *note = rollback_note(p);
+	return err_wrap(err, "Statement %zu failed and its transaction was rolled back%s",
+	                statement, note);
 }
 
 static int reject_open_transaction(const struct sql_session *s, const struct pending *p,
                                    struct err *err)
 {
-	autofree char *note = immediate_note(p);
+	autofree char *note = rollback_note(p);
 	return err_set(err, SQL_ERR(1105),
-	               "The transaction was rolled back because the script has no COMMIT; "
-	               "run BEGIN and COMMIT together%s%s",
+	               "The last transaction has no COMMIT and was rolled back%s%s. Run BEGIN and "
+	               "COMMIT together",
 	               note,
 	               s->autocommitted ? ". Its writes to external tables and FILES() were "
 	                                  "stored, because they commit at once"

@@ -77,8 +77,12 @@ json_t *wire_http_state(const struct sql_session *s)
 	if (s->next_access)
 		json_array_append_new(discarded, json_string("SET TRANSACTION"));
 	json_t *user_variables = user_variables_of(s, discarded);
-	return json_pack("{s:o, s:o, s:o, s:o}", "database", database_of(s), "variables", variables,
-	                 "userVariables", user_variables, "discarded", discarded);
+	/* A JSON number would lose digits in JavaScript. */
+	json_t *insert_id =
+		s->last_insert_id ? json_sprintf("%lld", (long long)s->last_insert_id) : NULL;
+	return json_pack("{s:o, s:o, s:o, s:o*, s:o}", "database", database_of(s), "variables",
+	                 variables, "userVariables", user_variables, "lastInsertId", insert_id,
+	                 "discarded", discarded);
 }
 
 int wire_http_restore(struct sql_session *s, const json_t *request, struct err *err)
@@ -86,6 +90,10 @@ int wire_http_restore(struct sql_session *s, const json_t *request, struct err *
 	json_t *variables = json_object_get(request, "sessionVariables"),
 	       *user_variables = json_object_get(request, "userVariables"), *value;
 	const char *name;
+	const struct str insert_id = str_of(data_text(request, "lastInsertId"));
+	if (insert_id.len && str_to_i64(insert_id, &s->last_insert_id) < 0)
+		return err_set(err, SQL_ERR(1231),
+		               "\"lastInsertId\" must be a string that holds an integer");
 	json_object_foreach(variables, name, value)
 	{
 		autofree char *text = json_is_string(value) ? xstrdup(json_string_value(value))

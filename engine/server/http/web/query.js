@@ -1,7 +1,7 @@
 "use strict";
 // Runs statements over the HTTP SQL API, as the user who signed in, and shows their results.
 const PAGE = 200, CELL = 2000; // rows per page, characters per cell; charts and downloads have everything
-const TICK_MS = 500, CANCEL_MS = 10000;
+const TICK_MS = 500, CANCEL_MS = 10000, SEARCH_MS = 2000, SEARCH_STEP_MS = 50;
 const NOTHING = { columns: [], types: [], lines: [] };
 let results = [], result = NOTHING, running = null, first = 0, variables = {}, userVariables = {};
 
@@ -128,15 +128,20 @@ function showProgress({ text, from }) {
   put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span(elapsed / 1000)}` + (mine?.tasks ? `, ${progressText(mine)}` : ""));
 }
 
-// The run's own response reports what was stored, so its request stays open unless the FE cannot be reached.
-// The ticker repeats the cancellation, which can arrive before the run.
+// The run's own response reports what was stored, so its request stays open unless its FE cannot be reached.
+// The cancellation is repeated, because it can arrive before the run, or at another FE.
 async function stopQuery() {
-  const run = running;
-  if (!run || run.cancelling) return;
-  run.stopped = run.cancelling = true;
+  const run = running, until = performance.now() + SEARCH_MS;
+  if (!run || run.stopped) return;
+  run.stopped = true;
   put("told", "Stopping");
-  await postSql({ cancel: run.id }, AbortSignal.timeout(CANCEL_MS)).catch(() => run.connection.abort());
-  run.cancelling = false;
+  for (let reached = false; running === run && (reached || performance.now() < until);) {
+    const answer = await postSql({ cancel: run.id }, AbortSignal.timeout(CANCEL_MS)).then((response) => response.json()).catch(() => null);
+    if (!answer) break;
+    reached ||= answer.found;
+    await new Promise((resume) => setTimeout(resume, reached ? TICK_MS : SEARCH_STEP_MS));
+  }
+  run.connection.abort();
 }
 
 // COMMIT affects no rows, so a script's last count is no total.
@@ -147,9 +152,10 @@ function summary(list) {
   return `${list.length} statements; ${rows ?? (last.affectedRows ? `OK, ${affected} by the last` : "OK")}`;
 }
 
-function failureText({ status, body, message }, { stopped }) {
+function failureText({ status, body, message }, { stopped, connection }) {
   if (body?.status === "FAILED" || status < 500) return stopped ? `Stopped. ${message}` : message;
-  return `${status ? message : "The connection to the FE was lost"}. It is unknown which statements have run; check the data before you repeat a write.`;
+  const lost = `The connection to the FE was ${connection.signal.aborted ? "closed to stop the run" : "lost"}`;
+  return `${status ? message : lost}. It is unknown which statements have run; check the data before you repeat a write.`;
 }
 
 // The values that a run has set, over the current ones. The run has dropped those that it was sent and did not return.
@@ -163,6 +169,7 @@ function carryOver(sent, session, failed) {
   if (session.credentialsChanged)
     return forgetSession(`Your password was changed${failed ? ", but the script then failed" : ""}. Sign in with the new password.`);
   setVariables(withChanges(variables, sent.sessionVariables, session.variables), withChanges(userVariables, sent.userVariables, session.userVariables ?? {}));
+  if (session.lastInsertId !== sent.lastInsertId) stored("insert-id", session.lastInsertId ?? "");
   if (session.database !== sent.database) useDatabase(session.database);
   showCatalog();
 }
@@ -171,12 +178,13 @@ async function runQuery(text = editor.getSelection() || editor.getValue(), setti
   start = editor.somethingSelected() ? editor.indexFromPos(editor.getCursor("from")) : 0) {
   if (running || !text.trim()) return;
   const run = running = { text, id: crypto.getRandomValues(new Uint32Array(4)).join("-"), from: performance.now(), connection: new AbortController() };
-  const ticker = setInterval(() => run.stopped ? stopQuery() : showProgress(run), TICK_MS);
+  const ticker = setInterval(() => run.stopped || showProgress(run), TICK_MS);
   $("stop").hidden = false;
   clearMarks();
   setResults([]);
   announce("Running");
-  const sent = { database: $("db").value.trim(), userVariables, sessionVariables: { enable_profile: true, ...settings } };
+  const sent = { database: $("db").value.trim(), userVariables, sessionVariables: { enable_profile: true, ...settings },
+    lastInsertId: stored("insert-id") || undefined };
   try {
     const script = await runScript({ query: text, runId: run.id, ...sent }, run.connection.signal);
     setResults(script.results, script.session.discarded);
