@@ -1,4 +1,6 @@
 /* Copies of configuration files (operator/plan/change/config_copy.h): copying a Secret's file, and finding the unused copies. */
+#include "operator/act/config_copies.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -8,7 +10,7 @@
 #include "operator/act/run_priv.h"
 #include "operator/plan/step.h"
 
-enum { COLLECT_MS = 600000 };
+enum { COLLECT_MS = 15000, FORBIDDEN_MS = 600000 };
 
 static json_t *secret_copy(const struct kube_ref *ref, const json_t *owner, const char *key,
                            json_t *value)
@@ -66,40 +68,77 @@ int act_copy_secret(struct worker *w, struct record *rec, const struct kube_ref 
 }
 
 /* ---- unused copies ---- */
-/* Removes from `unused` the copy that a pod, or the pod template of a workload or revision, mounts. */
-static int strike(void *unused, json_t *user)
+/* Under OnDelete the current revision creates no pod, unless the operator may still halt the rollout and fall back to it. */
+static void note_revisions(struct act_copy_search *search, const json_t *set)
 {
-	static const char *const paths[] = { "spec", "spec.template.spec",
-		                             "data.spec.template.spec" };
-	for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
-		const char *copy = step_copy_in(data_get(user, paths[i]));
-		if (copy)
-			json_object_del(unused, copy);
-	}
-	return 0;
+	const char *current = data_text(set, "status.currentRevision");
+	json_object_set_new(search->revisions, data_text(set, "status.updateRevision"),
+	                    json_true());
+	if (!data_is(set, "spec.updateStrategy.type", "OnDelete") ||
+	    data_is(set, STEP_FALLBACK, current))
+		json_object_set_new(search->revisions, current, json_true());
 }
 
-static json_t *candidates(const json_t *world)
+/* Returns the spec of a pod that may still start, or of the pods that the object can still create. NULL if there are none. */
+static const json_t *needed_spec(const struct act_copy_search *search, const char *kind,
+                                 const json_t *object)
 {
-	json_t *unused = json_object(), *objects = json_object_get(world, "objects"), *object;
+	if (strcmp(kind, "Pod") == 0) {
+		const bool ended = data_is(object, "status.phase", "Failed") ||
+		                   data_is(object, "status.phase", "Succeeded");
+		return ended ? NULL : data_get(object, "spec");
+	}
+	if (strcmp(kind, "ControllerRevision") == 0)
+		return json_object_get(search->revisions, data_text(object, "metadata.name"))
+		               ? data_get(object, "data.spec.template.spec")
+		               : NULL;
+	if (strcmp(kind, "ReplicaSet") == 0 && data_get_int(object, "spec.replicas", 1) == 0)
+		return NULL;
+	return data_get(object, "spec.template.spec");
+}
+
+void act_strike_copy(struct act_copy_search *search, const char *kind, const json_t *object)
+{
+	const char *copy = step_copy_in(needed_spec(search, kind, object));
+	if (copy)
+		json_object_del(search->unused, copy);
+	if (strcmp(kind, "StatefulSet") == 0)
+		note_revisions(search, object);
+}
+
+static void find_candidates(const json_t *world, struct act_copy_search *search)
+{
+	json_t *objects = json_object_get(world, "objects"), *object;
 	const char *id;
 	json_object_foreach(objects, id, object)
 	{
 		if (json_object_get(data_get(object, "metadata.labels"), STEP_COPY_LABEL))
-			json_object_set_new(unused, data_text(object, "metadata.name"),
+			json_object_set_new(search->unused, data_text(object, "metadata.name"),
 			                    json_true());
 	}
 	json_object_foreach(objects, id, object)
 	{
-		(void)strike(unused, object);
+		act_strike_copy(search, data_text(object, "kind"), object);
 	}
 	DATA_EACH(pod, json_object_get(world, "pods"))
-		(void)strike(unused, pod);
-	return unused;
+		act_strike_copy(search, "Pod", pod);
+}
+
+struct listing {
+	struct act_copy_search *search;
+	const char *kind;
+};
+
+static int strike_listed(void *arg, json_t *object)
+{
+	const struct listing *listing = arg;
+	act_strike_copy(listing->search, listing->kind, object);
+	return 0;
 }
 
 /* The watches may lag, so all users of copies are read live. A template passes from a StatefulSet to a revision to a pod, hence this order. */
-static int strike_live(struct worker *w, const char *ns, json_t *unused, struct err *err)
+static int strike_live(struct worker *w, const char *ns, struct act_copy_search *search,
+                       struct err *err)
 {
 	static const struct kube_kind revision = { "apps/v1", "ControllerRevision",
 		                                   "controllerrevisions" };
@@ -107,26 +146,35 @@ static int strike_live(struct worker *w, const char *ns, json_t *unused, struct 
 	static const struct kube_kind *const kinds[] = { &KUBE_STATEFUL_SET, &KUBE_DEPLOYMENT,
 		                                         &revision, &replica_set, &KUBE_POD };
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(kinds) && json_object_size(unused); i++) {
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(kinds) && json_object_size(search->unused);
+	     i++) {
 		const struct kube_list_query query = {
 			.kind = kinds[i], .ns = ns, .labels = "app.starrocks.ownerreference/name"
 		};
-		rc = kube_list(w->kube, &query, strike, unused, NULL, err);
+		struct listing listing = { search, kinds[i]->kind };
+		rc = kube_list(w->kube, &query, strike_listed, &listing, NULL, err);
 	}
 	return rc;
 }
 
-void act_add_unused_copies(struct worker *w, struct record *rec, json_t *world)
+void act_add_unused_copies(struct worker *w, const char *key, struct record *rec, json_t *world)
 {
 	const char *ns = data_text(world, "cr.metadata.namespace");
-	_cleanup_json_ json_t *unused = candidates(world);
+	_cleanup_json_ json_t *unused = json_object(), *revisions = json_object();
+	struct act_copy_search search = { unused, revisions };
 	struct err err = ERR_INIT;
+	find_candidates(world, &search);
 	const size_t n = json_object_size(unused), before = rec->spare_copies;
 	rec->spare_copies = n;
-	if (n == 0 || (n <= before && clock_mono_ms() < rec->collect_due_ms))
+	if (n == 0)
 		return;
-	rec->collect_due_ms = clock_mono_ms() + COLLECT_MS;
-	if (strike_live(w, ns, unused, &err) == 0)
+	/* Revisions are not watched, so nothing else may cause the next search. */
+	observe_queue_add(w->r->config.queue, key, COLLECT_MS);
+	if (n <= before && clock_mono_ms() < rec->collect_due_ms)
+		return;
+	const int rc = strike_live(w, ns, &search, &err);
+	rec->collect_due_ms = clock_mono_ms() + (rc == KUBE_FORBIDDEN ? FORBIDDEN_MS : COLLECT_MS);
+	if (rc == 0)
 		json_object_set_new(world, "unused_copies", data_keys(unused));
 	else
 		log_warn("namespace=%s old copies of configuration files are kept: %s", ns,

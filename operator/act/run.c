@@ -194,7 +194,7 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	act_add_ungrown(rec, world);
 	act_add_handover(rec, world);
 	act_add_logs(w, rec, world);
-	act_add_unused_copies(w, rec, world);
+	act_add_unused_copies(w, key, rec, world);
 	int64_t again_ms = act_add_lost_nodes(w->kube, world);
 	if (again_ms)
 		observe_queue_add(w->r->config.queue, key, again_ms);

@@ -90,7 +90,7 @@ void act_keep_scaler_role(struct worker *w, const char *key, struct record *rec,
 /* The verb copy_secret, and world.unused_copies (config_copies.c). */
 int act_copy_secret(struct worker *w, struct record *rec, const struct kube_ref *ref,
                     const json_t *write, struct err *err);
-void act_add_unused_copies(struct worker *w, struct record *rec, json_t *world);
+void act_add_unused_copies(struct worker *w, const char *key, struct record *rec, json_t *world);
 /* Sets world.mounted_conf, world.conf_file and world.conf_missing (mounted_conf.c). */
 int act_add_mounted_conf(struct worker *w, const char *key, const struct model_cluster *m,
                          json_t *world, struct err *err);

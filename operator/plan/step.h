@@ -19,7 +19,7 @@
  * mounted_conf {"fe"|"be": line}: the data paths of a file in configMaps or secrets, which take the place of those in conf.
  * conf_file {role: {text} or {digest}}: the role's configuration file where conf does not show it: it is empty, in another ConfigMap,
  * or in a Secret. mounts {role: digest} of its other mounted files; lasting_mounts: the same without those that the engine reloads.
- * unused_copies [name]: the copies of configuration files that no pod, set or revision of a set names.
+ * unused_copies [name]: the copies of configuration files that no pod needs, nor anything that can still create one.
  * root_password_known: the operator remembers root's password, from its last login or from the Secret.
  * classless: the name of a claim without a StorageClass that keeps a pod from being scheduled; absent while there is none.
  * root_secret_missing: the Secret with a generated root password does not exist. retained: nor does the FEs' set, but their claims do.
@@ -62,6 +62,8 @@ void step_live_digest(const json_t *desired, const json_t *live, char out[17]);
 bool step_restarts_on_change(const struct model_cluster *m, enum model_role role);
 /* A copy of a configuration file is named "<set>-conf-<digest>", and has this label with the set's name. */
 #define STEP_COPY_LABEL "roost.io/config-of"
+/* A StatefulSet's annotation names the working revision to which a halted rollout returns. */
+#define STEP_FALLBACK "metadata.annotations.roost\\.io/fallback"
 /* The copy that a pod's spec mounts, or NULL. */
 const char *step_copy_in(const json_t *pod_spec);
 /* Of the operator's own SQL user: {name, secret: the Secret with its password}; NULL: there is none. */

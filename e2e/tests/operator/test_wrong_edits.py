@@ -233,7 +233,7 @@ def test_an_upgrade_and_a_rotation_restart_nothing(plane, plane_namespace, tmp_p
         assert [copy["data"] for copy in copies(plane, ns, "configmaps").values()] == [{"fe.conf": KEY_FILES}]
 
 
-def test_copies_of_a_secret_are_secrets_and_stay_while_a_revision_names_them(plane, plane_namespace, tmp_path):
+def test_copies_of_a_secret_are_secrets_and_are_deleted_after_their_rollout(plane, plane_namespace, tmp_path):
     ns, names = plane_namespace, []
 
     def roll_out(password):
@@ -248,12 +248,11 @@ def test_copies_of_a_secret_are_secrets_and_stay_while_a_revision_names_them(pla
         mount = [{"name": "conf", "mountPath": "/opt/starrocks/fe/conf"}]
         plane.apply([cr(ns, starRocksFeSpec=part(secrets=mount))])
         roll_out("plum")
-        plane.kubectl("-n", ns, "patch", "sts", "c-fe", "--type=merge", "-p", json.dumps({"spec": {"revisionHistoryLimit": 1}}))
         for password in "pear", "fig", "lime":
             roll_out(password)
-        wait_until("the oldest copy is deleted", lambda: names[0] not in copies(plane, ns, "secrets"))
+        wait_until("the old copies are deleted", lambda: copies(plane, ns, "secrets").keys() == {names[-1]})
         secrets = copies(plane, ns, "secrets")
         revisions = json.dumps(plane.get("-n", ns, "controllerrevisions"))
-        assert names[-2] in revisions and {name for name in names if name in revisions} <= secrets.keys()
+        assert all(name in revisions for name in names)
         assert all(secret["immutable"] for secret in secrets.values())
         assert not any(copy.get("data") for copy in copies(plane, ns, "configmaps").values())

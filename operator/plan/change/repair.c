@@ -8,7 +8,6 @@
 #include "operator/plan/everyday/lost.h"
 
 #define REVISION "metadata.labels.controller-revision-hash"
-#define FALLBACK "metadata.annotations.roost\\.io/fallback"
 
 enum { PROBE_PATIENCE_MS = 120 * 1000 };
 /* A new FE leader has a heartbeat from every live BE within this time. */
@@ -152,7 +151,7 @@ bool step_is_halted(const json_t *live)
 
 struct step_rollout step_rollout_was(const json_t *live)
 {
-	return (struct step_rollout){ step_is_halted(live), data_get_str(live, FALLBACK) };
+	return (struct step_rollout){ step_is_halted(live), data_get_str(live, STEP_FALLBACK) };
 }
 
 void step_set_rollout(json_t *desired, struct step_rollout rollout)
@@ -162,7 +161,7 @@ void step_set_rollout(json_t *desired, struct step_rollout rollout)
 	                                   "rollingUpdate", "partition", HALT)
 	                       : json_pack("{s:s}", "type", "OnDelete"));
 	if (rollout.fallback)
-		data_set(desired, FALLBACK, json_string(rollout.fallback));
+		data_set(desired, STEP_FALLBACK, json_string(rollout.fallback));
 }
 
 /* A failing probe may be the effect of another pod's failure, as in a lost quorum. */
@@ -226,7 +225,7 @@ struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
 	const char *update = data_text(live, "status.updateRevision");
 	const struct revision old = pods_of(s, role, current), new = pods_of(s, role, update);
 	const bool old_fails = old.pods > 0 && (new.failing ? old.failing : old.broken) == old.pods;
-	if (!*current || (!old.ready && (old_fails || !data_is(live, FALLBACK, current))))
+	if (!*current || (!old.ready && (old_fails || !data_is(live, STEP_FALLBACK, current))))
 		return (struct step_rollout){ 0 };
 	const bool unfinished = new.pods < data_get_int(live, "spec.replicas", 1);
 	/* The pod that is missing may be the one that failed. */
