@@ -151,8 +151,9 @@ static inline void sim_controller(struct sim *sim, int role)
 {
 	struct sim_role *r = &sim->role[role];
 	json_t *set = sim_object(sim, sim_sets[role]);
-	if (data_get_int(set, "spec.replicas", 0) == 0)
+	if (!set)
 		return;
+	const int replicas = (int)data_get_int(set, "spec.replicas", 0);
 	const bool rolls = data_is(set, "spec.updateStrategy.type", "RollingUpdate");
 	const int64_t partition =
 		data_get_int(set, "spec.updateStrategy.rollingUpdate.partition", 0);
@@ -162,6 +163,10 @@ static inline void sim_controller(struct sim *sim, int role)
 	if (!*r->current)
 		memcpy(r->current, r->update, sizeof(r->current));
 	for (int i = 0; i < PODS; i++) {
+		if (i >= replicas) {
+			sim_delete(sim, role, i);
+			continue;
+		}
 		if (r->pod[i].state == POD_MISSING) {
 			memcpy(r->pod[i].revision, i < partition ? r->current : r->update, 17);
 			sim_become(sim, &r->pod[i], POD_STARTING);
@@ -169,17 +174,17 @@ static inline void sim_controller(struct sim *sim, int role)
 		ready += r->pod[i].state == POD_RUNNING || r->pod[i].state == POD_UNHEARD;
 		updated += strcmp(r->pod[i].revision, r->update) == 0;
 	}
-	for (int i = PODS - 1; rolls && i >= partition; i--) {
+	for (int i = replicas - 1; rolls && i >= partition; i--) {
 		if (strcmp(r->pod[i].revision, r->update) != 0)
 			sim_delete(sim, role, i);
 		if (r->pod[i].state != POD_RUNNING)
 			break;
 	}
-	if (rolls && updated == PODS && ready == PODS)
+	if (rolls && updated == replicas && ready == replicas)
 		memcpy(r->current, r->update, sizeof(r->current));
 	json_object_set_new(set, "status",
 	                    json_pack("{s:O, s:i, s:i, s:i, s:s, s:s}", "observedGeneration",
-	                              data_get(set, "metadata.generation"), "replicas", PODS,
+	                              data_get(set, "metadata.generation"), "replicas", replicas,
 	                              "updatedReplicas", updated, "readyReplicas", ready,
 	                              "currentRevision", r->current, "updateRevision", r->update));
 }
@@ -308,6 +313,9 @@ static inline void sim_write(struct sim *sim, const json_t *write)
 	} else if (data_is(write, "verb", "copy_secret")) {
 		json_object_set_new(sim->secrets, name, json_string(sim->role[role].conf));
 		json_object_set_new(json_object_get(sim->world, "applied"), key, json_object());
+	} else if (data_is(write, "verb", "orphan")) {
+		json_object_del(json_object_get(sim->world, "objects"), key);
+		*sim->role[role].current = '\0';
 	} else if (data_is(write, "verb", "delete") && data_is(write, "kind", "Pod")) {
 		const int ordinal = name[strlen(name) - 1] - '0';
 		if (sim_is_ready(sim, role, ordinal) && sim_running(sim, role) < PODS)

@@ -66,6 +66,9 @@ bool step_expand(struct step *s, enum model_role role, const json_t *live, json_
 		return true;
 	}
 	step_wait(s, "volumes of %s grow", MODEL_ROLE_NAME[role]);
+	/* A new template rolls out first, because a recreated set has no working revision to which a halted rollout could return. */
+	if (step_template_changes(desired, live))
+		return true;
 	json_array_append_new(s->writes,
 	                      json_pack("{s:s, s:s, s:s*, s:s*, s:s*}", "verb", "orphan", "kind",
 	                                "StatefulSet", "name", data_get_str(live, "metadata.name"),

@@ -174,6 +174,61 @@ static void a_halted_rollout_does_not_hibernate(void **unused)
 	sim_free(sim);
 }
 
+static void a_mistake_that_comes_with_larger_volumes_halts_too(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	data_set(data_get(sim->world, "cr.spec.starRocksFeSpec.storageVolumes.0"), "storageSize",
+	         json_string("2Gi"));
+	edit(sim, WRONG_VALUE, MODEL_FE, true);
+	run_for(sim, 30);
+	for (int i = 0; i < PODS; i++) {
+		sim_delete(sim, MODEL_FE, i);
+		run_for(sim, 20);
+		assert_null(outage(sim));
+	}
+	edit(sim, WRONG_VALUE, MODEL_FE, false);
+	sim_settle(sim);
+	assert_int_equal(sim_current(sim, MODEL_FE), PODS);
+	assert_string_equal(
+		data_text(sim_object(sim, sim_sets[MODEL_FE]),
+	                  "spec.volumeClaimTemplates.0.spec.resources.requests.storage"),
+		"2Gi");
+	assert_null(sim->violation);
+	sim_free(sim);
+}
+
+static void hibernate(struct sim *sim, bool on)
+{
+	data_set(sim->world, "cr.spec.hibernate", json_boolean(on));
+	run_for(sim, 30);
+}
+
+static void undoing_repairs_an_edit_made_during_hibernation(void **unused)
+{
+	(void)unused;
+	struct sim *asleep = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	hibernate(asleep, true);
+	assert_int_equal(sim_running(asleep, MODEL_FE), 0);
+	for (enum mistake mistake = 0; mistake < MISTAKES; mistake++) {
+		for (int role = mistake == WRONG_NETWORK ? MODEL_BE : MODEL_FE; role < ROLES;
+		     role++) {
+			struct sim *sim = sim_clone(asleep);
+			edit(sim, mistake, role, true);
+			run_for(sim, 3);
+			hibernate(sim, false);
+			edit(sim, mistake, role, false);
+			sim_settle(sim);
+			if (sim_current(sim, MODEL_FE) + sim_current(sim, MODEL_BE) < ROLES * PODS)
+				fail_msg("mistake %d of role %d is not repaired", (int)mistake,
+				         role);
+			assert_null(sim->violation);
+			sim_free(sim);
+		}
+	}
+	sim_free(asleep);
+}
+
 static void a_crash_does_not_roll_out_a_comment(void **unused)
 {
 	(void)unused;
@@ -197,6 +252,14 @@ static void assert_query_port(const struct sim *sim, int port, const char *targe
 	                 port);
 }
 
+static const json_t *service_port(const struct sim *sim, int number)
+{
+	DATA_EACH(port, data_get(sim_object(sim, "Service/c-fe-service"), "spec.ports"))
+		if (data_get_int(port, "port", 0) == number)
+			return port;
+	return NULL;
+}
+
 static void the_service_keeps_its_port_until_all_pods_have_the_new_one(void **unused)
 {
 	(void)unused;
@@ -204,9 +267,18 @@ static void the_service_keeps_its_port_until_all_pods_have_the_new_one(void **un
 	sim->role[MODEL_FE].conf = "query_port = 9031\nmem_limit = " WRONG "\n";
 	run_for(sim, 30);
 	assert_query_port(sim, 9030, "\"query-port\"");
+	data_set(data_get(sim_object(sim, "Service/c-fe-service"), "spec.ports.2"), "nodePort",
+	         json_integer(30930));
+	_cleanup_json_ json_t *halted = json_deep_copy(sim_object(sim, "Service/c-fe-service"));
+	/* New workers already have the new port. */
+	assert_string_equal(data_text(service_port(sim, 9031), "targetPort"), "query-port");
 	sim->role[MODEL_FE].conf = "query_port = 9031\n";
 	sim_settle(sim);
 	assert_query_port(sim, 9031, "9031");
+	assert_null(service_port(sim, 9030));
+	json_object_set(json_object_get(sim->world, "objects"), "Service/c-fe-service", halted);
+	sim_operator(sim);
+	assert_int_equal(data_get_int(service_port(sim, 9031), "nodePort", 0), 30930);
 	sim_free(sim);
 }
 
@@ -216,6 +288,8 @@ int main(void)
 		cmocka_unit_test(no_mistake_takes_the_cluster_down),
 		cmocka_unit_test(a_lost_backend_is_repaired_outside_the_maintenance_window),
 		cmocka_unit_test(a_halted_rollout_does_not_hibernate),
+		cmocka_unit_test(undoing_repairs_an_edit_made_during_hibernation),
+		cmocka_unit_test(a_mistake_that_comes_with_larger_volumes_halts_too),
 		cmocka_unit_test(a_crash_does_not_roll_out_a_comment),
 		cmocka_unit_test(the_service_keeps_its_port_until_all_pods_have_the_new_one),
 	};
