@@ -305,7 +305,8 @@ static inline void sim_write(struct sim *sim, const json_t *write)
 	const char *name = data_text(write, "name");
 	const int role = str_starts(str_of(name), "c-fe") ? MODEL_FE : MODEL_BE;
 	autofree char *key = xasprintf("%s/%s", data_text(write, "kind"), name);
-	sim->changes++;
+	/* A claim's size is requested again until its StatefulSet is recreated, which changes nothing. */
+	sim->changes += !data_is(write, "verb", "grow");
 	if (sim->traces)
 		print_message("  %s %s\n", data_text(write, "verb"), key);
 	if (data_is(write, "verb", "apply")) {

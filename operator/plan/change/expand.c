@@ -57,12 +57,12 @@ bool step_expand(struct step *s, enum model_role role, const json_t *live, json_
 	/* A set that is made anew gets all that is asked for, and must not get what its pods cannot have. */
 	if (s->change.storage_refused)
 		return true;
-	/* Not in the middle of a change: the set that is made anew would begin it again. */
-	if (by_us) {
+	/* A recreated set would begin a rollout again, and none is created while the configuration is missing. */
+	if (by_us || json_object_get(data_get(s->world, "conf_missing"), MODEL_ROLE_NAME[role])) {
 		while (json_array_size(s->writes) > before)
 			json_array_remove(s->writes, json_array_size(s->writes) - 1);
-		step_wait(s, "volumes of %s grow after the change of its pods",
-		          MODEL_ROLE_NAME[role]);
+		step_wait(s, "volumes of %s grow %s", MODEL_ROLE_NAME[role],
+		          by_us ? "after the change of its pods" : "once its configuration exists");
 		return true;
 	}
 	step_wait(s, "volumes of %s grow", MODEL_ROLE_NAME[role]);

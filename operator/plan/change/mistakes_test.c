@@ -65,7 +65,7 @@ static const char *outage(const struct sim *sim)
 	return sim_running(sim, MODEL_BE) < QUORUM ? "a tablet does not return" : NULL;
 }
 
-/* The right edits before a mistake leave other revisions behind than a new cluster has. */
+/* The right edits before a mistake leave other revisions behind than a new cluster has, and may still be rolling out. */
 static void edit_rightly(struct sim *sim, int role)
 {
 	struct sim_role *r = &sim->role[role];
@@ -73,7 +73,14 @@ static void edit_rightly(struct sim *sim, int role)
 		r->conf = r->right_conf = "mem_limit = 60%\n";
 	else
 		r->image = r->right_image = "i:1.1.0";
-	sim_settle(sim);
+	run_for(sim, sim_roll(sim, 25));
+}
+
+static void grow_volumes(struct sim *sim, int role)
+{
+	const char *spec = role == MODEL_FE ? "cr.spec.starRocksFeSpec" : "cr.spec.starRocksBeSpec";
+	data_set(data_get(data_get(sim->world, spec), "storageVolumes.0"), "storageSize",
+	         json_string("2Gi"));
 }
 
 static const char *history(struct sim *sim)
@@ -81,8 +88,10 @@ static const char *history(struct sim *sim)
 	const enum mistake mistake = (enum mistake)sim_roll(sim, MISTAKES);
 	const int role = mistake == WRONG_NETWORK ? MODEL_BE : sim_roll(sim, 2);
 	const bool both = mistake == WRONG_IMAGE && sim_roll(sim, 2);
-	if (!sim_roll(sim, 6))
+	if (!sim_roll(sim, 2))
 		edit_rightly(sim, role);
+	if (!sim_roll(sim, 4))
+		grow_volumes(sim, role);
 	edit(sim, mistake, role, true);
 	if (both)
 		edit(sim, mistake, 1 - role, true);
@@ -174,20 +183,23 @@ static void a_halted_rollout_does_not_hibernate(void **unused)
 	sim_free(sim);
 }
 
-static void a_mistake_that_comes_with_larger_volumes_halts_too(void **unused)
+static void assert_restarts_keep_the_quorum(struct sim *sim)
 {
-	(void)unused;
-	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
-	data_set(data_get(sim->world, "cr.spec.starRocksFeSpec.storageVolumes.0"), "storageSize",
-	         json_string("2Gi"));
-	edit(sim, WRONG_VALUE, MODEL_FE, true);
 	run_for(sim, 30);
 	for (int i = 0; i < PODS; i++) {
 		sim_delete(sim, MODEL_FE, i);
 		run_for(sim, 20);
 		assert_null(outage(sim));
 	}
-	edit(sim, WRONG_VALUE, MODEL_FE, false);
+}
+
+static void grow_volumes_with(enum mistake mistake)
+{
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	grow_volumes(sim, MODEL_FE);
+	edit(sim, mistake, MODEL_FE, true);
+	assert_restarts_keep_the_quorum(sim);
+	edit(sim, mistake, MODEL_FE, false);
 	sim_settle(sim);
 	assert_int_equal(sim_current(sim, MODEL_FE), PODS);
 	assert_string_equal(
@@ -195,6 +207,34 @@ static void a_mistake_that_comes_with_larger_volumes_halts_too(void **unused)
 	                  "spec.volumeClaimTemplates.0.spec.resources.requests.storage"),
 		"2Gi");
 	assert_null(sim->violation);
+	sim_free(sim);
+}
+
+static void a_mistake_that_comes_with_larger_volumes_halts_too(void **unused)
+{
+	(void)unused;
+	grow_volumes_with(WRONG_VALUE);
+	grow_volumes_with(LOST_FILE);
+}
+
+static void a_mistake_at_the_end_of_a_rollout_halts_too(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	sim->role[MODEL_FE].conf = "mem_limit = 60%\n";
+	for (int i = 0; i < TICKS_MAX; i++) {
+		sim_tick(sim);
+		if (data_get_int(sim_object(sim, sim_sets[MODEL_FE]), "status.updatedReplicas",
+		                 0) == PODS &&
+		    sim_running(sim, MODEL_FE) < PODS)
+			break;
+	}
+	assert_int_equal(sim_current(sim, MODEL_FE), PODS - 1);
+	sim_operator(sim);
+	sim_controller(sim, MODEL_FE);
+	edit(sim, WRONG_VALUE, MODEL_FE, true);
+	sim_operator(sim);
+	assert_restarts_keep_the_quorum(sim);
 	sim_free(sim);
 }
 
@@ -290,6 +330,7 @@ int main(void)
 		cmocka_unit_test(a_halted_rollout_does_not_hibernate),
 		cmocka_unit_test(undoing_repairs_an_edit_made_during_hibernation),
 		cmocka_unit_test(a_mistake_that_comes_with_larger_volumes_halts_too),
+		cmocka_unit_test(a_mistake_at_the_end_of_a_rollout_halts_too),
 		cmocka_unit_test(a_crash_does_not_roll_out_a_comment),
 		cmocka_unit_test(the_service_keeps_its_port_until_all_pods_have_the_new_one),
 	};

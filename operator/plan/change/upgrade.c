@@ -469,8 +469,12 @@ static void choose_strategy(struct step *s, enum model_role role, const json_t *
 		observed(live) ? step_rollout_now(s, role, live) : step_rollout_was(live);
 	next.halts = next.halts && !differs;
 	tally_of(s, role, live, &t);
-	if (!differs &&
-	    !(step_is_rolling(s, role, live) && (t.stale > 0 || next.halts || !observed(live))))
+	/* The new revision becomes the current one only when its last pod is ready. Until then a further edit needs the fallback. */
+	const bool last_starts =
+		next.fallback && !data_is(live, "status.updateRevision", next.fallback) &&
+		t.ready < data_get_int(live, "spec.replicas", 1) && !step_has_broken_pod(s, role);
+	const bool unfinished = t.stale > 0 || next.halts || last_starts || !observed(live);
+	if (!differs && !(step_is_rolling(s, role, live) && unfinished))
 		return;
 	step_set_rollout(desired, next);
 	if (!differs && observed(live))
