@@ -59,6 +59,20 @@ The user's entries stay first, so a list that repeats the generated entries is u
 {{- end }}
 {{- end }}
 
+{{/* Called with a list of "fe" or "be", and its conf. Returns the configured data directories as JSON, normalized and with a final slash. */}}
+{{- define "roost.dataPaths" }}
+{{- $role := first . }}
+{{- $key := eq $role "fe" | ternary "meta_dir" "storage_root_path" }}
+{{- $line := regexFindAll (printf `(?m)^\s*%s\s*=.*$` $key) (last .) -1 | last | default "" }}
+{{- $value := regexReplaceAll `^[^=]*=` $line "" | replace "${STARROCKS_ROOT}" "/opt/starrocks" }}
+{{- $value = regexReplaceAll `\$\{(STARROCKS|DORIS)_HOME\}` $value (print "/opt/starrocks/" $role) }}
+{{- $paths := list }}
+{{- range splitList ";" $value }}
+{{- with splitList "," . | first | trim }}{{ $paths = append $paths (print (clean .) "/") }}{{ end }}
+{{- end }}
+{{- toJson $paths }}
+{{- end }}
+
 {{/* Called with a list of the root, "fe" or "be", and the default data directory. Not empty if the user's volumes hold the data instead. */}}
 {{- define "roost.hasOwnDataVolume" }}
 {{- $cluster := (first .).Values.cluster }}
@@ -69,13 +83,19 @@ The user's entries stay first, so a list that repeats the generated entries is u
 {{- range $volumes }}
 {{- if eq (clean (toString .mountPath)) $path }}true{{ end }}
 {{- end }}
-{{- $key := eq $role "fe" | ternary "meta_dir" "storage_root_path" }}
-{{- $setting := regexFindAll (printf `(?m)^\s*%s\s*=.*$` $key) ((get $cluster $role).conf | default "") -1 | last | default "" }}
-{{- $default := printf `[=;]\s*((/opt/starrocks|\$\{STARROCKS_ROOT\})/+%s|\$\{(STARROCKS|DORIS)_HOME\})/+%s\s*([/,;]|$)` $role (base $path) }}
-{{- $elsewhere := and (regexMatch `=\s*\S` $setting) (not (regexMatch $default $setting)) }}
-{{- /* Another variable may stand for the default directory. */}}
-{{- $unknown := regexReplaceAll `\$\{(STARROCKS_ROOT|STARROCKS_HOME|DORIS_HOME)\}` $setting "" | contains "${" }}
-{{- if and $elsewhere (or $own.storageVolumes (and $volumes (not $unknown))) }}true{{ end }}
+{{- $paths := include "roost.dataPaths" (list $role ((get $cluster $role).conf | default "")) | fromJsonArray }}
+{{- /* The data is elsewhere only if each path is known to be on one of the user's volumes. */}}
+{{- $usesDefault := empty $paths }}
+{{- $covered := not $own.configMapInfo }}
+{{- range $data := $paths }}
+{{- if hasPrefix (print $path "/") $data }}{{ $usesDefault = true }}{{ end }}
+{{- $mounted := false }}
+{{- range $volumes }}
+{{- if hasPrefix (print (clean (toString .mountPath)) "/") $data }}{{ $mounted = true }}{{ end }}
+{{- end }}
+{{- if or (not $mounted) (contains "$" $data) }}{{ $covered = false }}{{ end }}
+{{- end }}
+{{- if and (not $usesDefault) (or $covered $own.storageVolumes) }}true{{ end }}
 {{- /* A list under cluster.spec may be complete, and an existing StatefulSet cannot get another claim. */}}
 {{- range $own.storageVolumes }}
 {{- if or $own.configMapInfo (hasPrefix (print (clean (toString .mountPath)) "/") $path) }}true{{ end }}
@@ -169,8 +189,14 @@ starRocks{{ title $role }}Spec:
   replicas: {{ $r.replicas }}
   {{- $data := eq $role "fe" | ternary "/opt/starrocks/fe/meta" "/opt/starrocks/be/storage" }}
   {{- if not (include "roost.hasOwnDataVolume" (list $ $role $data)) }}
+  {{- $name := eq $role "fe" | ternary "fe-meta" "be-data" }}
+  {{- range $r.storageVolumes }}
+  {{- if eq .name $name }}
+  {{- fail (printf "cluster.%s.storageVolumes: %s is the name of the data volume at %s. Give the volume at %s another name" $role $name $data .mountPath) }}
+  {{- end }}
+  {{- end }}
   storageVolumes:
-  - name: {{ eq $role "fe" | ternary "fe-meta" "be-data" }}
+  - name: {{ $name }}
     mountPath: {{ $data }}
     storageSize: {{ $r.storage }}
     {{- with $c.storageClassName }}

@@ -40,6 +40,7 @@ def volume(name, path):
     ({"be": {"storage": "512m"}}, "cluster.be.storage cannot be 512m"),
     ({"cn": {"storageVolumes": [{"name": "v", "mountPath": "/v", "storageSize": 20}]}},
      "cluster.cn.storageVolumes[0].storageSize cannot be 20."),
+    ({"fe": {"storageVolumes": [volume("fe-meta", "/log")]}}, "cluster.fe.storageVolumes: fe-meta is the name of the data volume"),
     ({"spec": {"hibernat": True}}, "'hibernat' not allowed"),
     ({"spec": {"starRocksCnSpec": {"roostAutoscaling": {"keda": {"enable": False}}}}}, "'enable' not allowed"),
     ({"spec": {"starRocksBeSpec": {"tolerations": [{"efect": "NoSchedule"}]}}}, "'efect' not allowed"),
@@ -110,6 +111,10 @@ def test_lists_of_the_spec_are_merged():
     ("storage_root_path = ${STARROCKS_ROOT}/be/storage", "/log", True),
     ("storage_root_path = ${DATA}", "/log", True), ("storage_root_path =\nmem_limit = 1G", "/log", True),
     ("meta_dir = /meta", "/log", True), ("storage_root_path = ${STARROCKS_HOME}/disk", "/opt/starrocks/be/disk", False),
+    ("storage_root_path = /opt//starrocks/be/./storage", "/log", True),
+    ("storage_root_path = ${STARROCKS_HOME}/../be/storage", "/log", True),
+    ("storage_root_path = $STARROCKS_HOME/storage", "/log", True), ("storage_root_path = /data", "/log", True),
+    ("storage_root_path = /data/a,medium:ssd; /data/b;", "/data/", False),
     ("storage_root_path = /data; /opt/starrocks/be/storage\n", "/data", True)])
 def test_the_generated_volume_stays_while_it_holds_data(conf, path, kept):
     be = spec_of({"be": {"conf": conf, "storageVolumes": [volume("mine", path)]}})["starRocksBeSpec"]
@@ -123,9 +128,10 @@ def test_a_roles_volumes_have_the_clusters_storage_class():
     assert [v.get("storageClassName") for v in be["storageVolumes"]] == ["encrypted", "slow", None]
 
 
-def test_a_further_volume_keeps_the_generated_one_with_an_own_config_map():
+@pytest.mark.parametrize("conf", ["", "storage_root_path = /log"])
+def test_a_further_volume_keeps_the_generated_one_with_an_own_config_map(conf):
     own = {"starRocksBeSpec": {"configMapInfo": {"configMapName": "mine"}}}
-    be = spec_of({"be": {"storageVolumes": [volume("log", "/log")]}, "spec": own})["starRocksBeSpec"]
+    be = spec_of({"be": {"conf": conf, "storageVolumes": [volume("log", "/log")]}, "spec": own})["starRocksBeSpec"]
     assert [v["name"] for v in be["storageVolumes"]] == ["log", "be-data"]
 
 
