@@ -69,7 +69,7 @@ def lake(request):
     e = Lake(be=0, cn=1)
     e.amazon = amazon
     (e.folder / "jwt").write_text("of+the/pod\n")
-    e.environment = ["-i", f"AWS_ENDPOINT_URL_STS={amazon.url}", f"AWS_EC2_METADATA_SERVICE_ENDPOINT={amazon.url}/", *{
+    e.environment = ["-i", f"HOME={e.folder}", f"AWS_ENDPOINT_URL_STS={amazon.url}", f"AWS_EC2_METADATA_SERVICE_ENDPOINT={amazon.url}/", *{
         "instance": [],
         "profile": ["AWS_PROFILE=finance", f"AWS_CONFIG_FILE={e.folder}/profiles", NO_METADATA_SERVICE],
         "pod identity": [NO_METADATA_SERVICE, f"AWS_CONTAINER_CREDENTIALS_FULL_URI={amazon.url}/pod",

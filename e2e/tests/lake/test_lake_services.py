@@ -24,7 +24,7 @@ def lake(tmp_path_factory):
     e = Lake(be=1)
     e.fe_conf += f"\nroost_catalog_key_file = {key}\n"
     with StoreProxy(urllib.parse.urlsplit(e.endpoint).port) as e.agent:
-        e.environment = ["-i", *e.environment, f"AWS_CONTAINER_CREDENTIALS_FULL_URI={e.agent.url}/pod"]
+        e.environment = ["-i", f"HOME={e.folder}", *e.environment, f"AWS_CONTAINER_CREDENTIALS_FULL_URI={e.agent.url}/pod"]
         with e:
             for k in range(3):
                 e.put(f"w/d/t/{k}.parquet", parquet({"k": [k + 1]}))

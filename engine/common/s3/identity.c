@@ -202,6 +202,44 @@ static json_t *keys_of_profile(const json_t *profile, const char *region)
 	                 data_text(profile, "aws_session_token"), "region", region);
 }
 
+/* The SDKs prefer these providers to keys in the same profile. Prefixes also match their future and misspelled settings. */
+static int check_providers(const char *name, json_t *profile, struct err *err)
+{
+	static const char *const prefixes[] = { "sso", "login", "credential_process",
+		                                "web_identity", "role" };
+	const char *key;
+	json_t *value;
+	json_object_foreach(profile, key, value)
+	{
+		if (strcmp(key, "role_arn") == 0 || strcmp(key, "role_session_name") == 0)
+			continue;
+		for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
+			if (str_starts(str_of(key), prefixes[i]))
+				return err_set(err, -EACCES,
+				               "AWS profile '%s' uses %.64s, which is not "
+				               "supported; set the "
+				               "variables from `aws configure export-credentials "
+				               "--format env`",
+				               name, key);
+	}
+	return 0;
+}
+
+/* A profile with a part of its keys is not meant for the machine's role. */
+static int check_no_keys(const char *name, json_t *profile, struct err *err)
+{
+	const char *key;
+	json_t *value;
+	json_object_foreach(profile, key, value)
+	{
+		if (strstr(key, "key") || strstr(key, "token"))
+			return err_set(err, -EACCES,
+			               "AWS profile '%s' has %.32s, but no aws_access_key_id", name,
+			               key);
+	}
+	return 0;
+}
+
 static int from_profile_role(struct ask *a, const char *name, const json_t *profile)
 {
 	_cleanup_json_ json_t *source = NULL;
@@ -213,6 +251,8 @@ static int from_profile_role(struct ask *a, const char *name, const json_t *prof
 			"AWS profile '%s': role_arn requires a source_profile with access keys, "
 			"and no mfa_serial",
 			name);
+	if (check_providers(data_text(profile, "source_profile"), source, a->err) < 0)
+		return -EACCES;
 	/* The statement's STS endpoint is not used for the profile's role. */
 	_cleanup_json_ json_t *caller = keys_of_profile(source, data_text(a->identity, "region"));
 	struct ask role = { caller, a->renewing, HTTP_REPLY_INIT, a->keys, a->err };
@@ -226,9 +266,7 @@ static int from_profile_role(struct ask *a, const char *name, const json_t *prof
 enum { NO_PROFILE_KEYS = 1 };
 static int from_profile(struct ask *a)
 {
-	static const char *const unsupported[] = { "sso_session", "sso_start_url", "login_session",
-		                                   "credential_process" };
-	const char *name = conf_aws_env("AWS_PROFILE", "default");
+	const char *named = conf_aws_profile_name(), *name = named ? named : "default";
 	_cleanup_json_ json_t *profile = NULL;
 	if (conf_aws_profile(name, &profile, a->err) < 0)
 		return err_set(a->err, -EACCES, "AWS profile '%s': %s", name, a->err->msg);
@@ -237,22 +275,16 @@ static int from_profile(struct ask *a)
 		               "AWS_PROFILE names '%s', which is in neither ~/.aws/credentials nor "
 		               "~/.aws/config",
 		               name);
+	if (check_providers(name, profile, a->err) < 0)
+		return -EACCES;
 	if (data_get(profile, "role_arn"))
 		return from_profile_role(a, name, profile);
-	/* The AWS SDK for Java prefers these to keys in the same profile. */
-	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++)
-		if (data_get(profile, unsupported[i]))
-			return err_set(
-				a->err, -EACCES,
-				"AWS profile '%s' uses %s, which is not supported; set the "
-				"variables from `aws configure export-credentials --format env`",
-				name, unsupported[i]);
 	/* Without a known end the keys are read again after five minutes, so they can rotate. */
 	if (data_get(profile, "aws_access_key_id"))
 		return set_keys(a, data_text(profile, "aws_access_key_id"),
 		                data_text(profile, "aws_secret_access_key"),
 		                data_text(profile, "aws_session_token"), "");
-	return NO_PROFILE_KEYS;
+	return check_no_keys(name, profile, a->err) < 0 ? -EACCES : NO_PROFILE_KEYS;
 }
 
 static int from_source(struct ask *a)
