@@ -145,6 +145,19 @@ def test_consent_and_the_preview_end_with_their_table(engine, page, tmp_path):
     assert (engine.sql("SELECT * FROM d.wide"), preview) == ((), "")
 
 
+def test_consent_ends_with_its_table_also_without_a_report(page, tmp_path):
+    (tmp_path / "a.csv").write_text("k\n20\n")
+    page.click("button", "Import file")
+    choose_file(page, tmp_path / "a.csv", "t")
+    page.run("importFields.round.value = 'true'")
+    page.click("#import button", "Preview")
+    page.shows("import-report", "Appending")
+    page.run("importFields.sheet.dispatchEvent(new Event('change'))")
+    page.run("importFields.table.value = 'other'; importFields.table.dispatchEvent(new Event('change'))")
+    assert page.run("importFields.round.value") == ""
+    page.pictures("import-consent")
+
+
 def test_escape_does_not_hide_a_running_import(page, tmp_path):
     (tmp_path / "a.csv").write_text("k\nnot a number\n")
     page.click("button", "Import file")
@@ -180,6 +193,17 @@ def test_the_status_line_after_a_transaction(engine, page, script, words, rows):
     assert stored(engine) == rows
 
 
+def test_the_report_of_a_rollback_names_external_writes():
+    export = "INSERT INTO FILES('path' = 's3://roost/out/', 'format' = 'parquet') SELECT 5 AS k"
+    with Faulty(be=1) as e:
+        for statement in "CREATE DATABASE d", "CREATE TABLE d.t (k INT)":
+            e.sql(statement)
+        for end in "SELECT missing", "SELECT 1":
+            request = {"query": f"BEGIN; {export}; INSERT INTO d.t VALUES (1); {end}", "script": True}
+            assert "Statement 2 is not transactional" in call(e, "POST", "v1/catalogs/default_catalog/sql", request).json()["msg"]
+        assert e.sql("SELECT k FROM FILES('path' = 's3://roost/out/*', 'format' = 'parquet')") == ((5,), (5,)) and stored(e) == []
+
+
 def test_the_status_line_after_stop(engine, page):
     page.ask(f"INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2); {ENDLESS}; COMMIT", "Running")
     engine.wait("the last query", lambda: "range(" in str(call(engine, "GET", "roost/ui").json()["queries"]))
@@ -210,6 +234,15 @@ def test_the_last_insert_id_carries_over(engine, page):
     reload(page)
     page.ask("INSERT INTO t (k) SELECT last_insert_id()", "1 row affected")
     assert stored(engine) == [engine.sql("SELECT id FROM d.invoices")[0][0]]
+
+
+def test_profiles_stay_disabled(page):
+    page.ask("SET enable_profile = false", "OK")
+    page.ask("SELECT @@enable_profile", "1 row")
+    assert page.text("rows") == "0"
+    page.pictures("no-profile")
+    page.ask("SET enable_profile = true", "OK")
+    assert page.text("variables") == ""
 
 
 def test_the_end_of_a_run_keeps_what_was_chosen_meanwhile(page):

@@ -256,6 +256,7 @@ struct pending {
 	struct {
 		size_t n, first, last;
 	} immediate; /* The transaction's statements that no rollback undoes, such as GRANT. */
+	int64_t autocommitted; /* The session's count of writes that committed at once. */
 	VEC(int64_t) txns;
 };
 
@@ -268,9 +269,11 @@ static void note_pending(struct pending *p, const struct json_sink *s, size_t st
 {
 	const struct sql_txn *t = &s->session->txn;
 	const bool defines = s->session->defines && !s->n; /* SHOW and EXPLAIN have columns. */
-	if (!t->open) {
+	const bool autocommitted = s->session->autocommitted > p->autocommitted;
+	p->autocommitted = s->session->autocommitted;
+	if (!t->open && !p->autocommitted) {
 		p->immediate.n = 0;
-	} else if (defines) {
+	} else if (defines || autocommitted) {
 		p->immediate.first = p->immediate.n++ ? p->immediate.first : statement;
 		p->immediate.last = statement;
 	}
@@ -326,17 +329,13 @@ static int explain_failure(const struct sql_session *s, const struct pending *p,
 	                statement, note);
 }
 
-static int reject_open_transaction(const struct sql_session *s, const struct pending *p,
-                                   struct err *err)
+static int reject_open_transaction(const struct pending *p, struct err *err)
 {
 	autofree char *note = rollback_note(p);
 	return err_set(err, SQL_ERR(1105),
-	               "The last transaction has no COMMIT and was rolled back%s%s. Run BEGIN and "
+	               "The last transaction has no COMMIT and was rolled back%s. Run BEGIN and "
 	               "COMMIT together",
-	               note,
-	               s->autocommitted ? ". Its writes to external tables and FILES() were "
-	                                  "stored, because they commit at once"
-	                                : "");
+	               note);
 }
 
 static int run_statements(struct json_sink *s, struct err *err)
@@ -369,7 +368,7 @@ static int run_statements(struct json_sink *s, struct err *err)
 		locate_error(s->q, done + 1, err);
 		return explain_failure(s->session, &pending, done + 1, err);
 	}
-	return s->session->txn.open ? reject_open_transaction(s->session, &pending, err) : 0;
+	return s->session->txn.open ? reject_open_transaction(&pending, err) : 0;
 }
 
 static int run_script(struct json_sink *s, struct err *err)

@@ -1,7 +1,7 @@
 "use strict";
 // The import dialog. The FE detects the format, as `roost load` does.
 const IMPORT_MAX = 100 << 20, importFields = $("import-form").elements;
-let upload = null, hasFile = false;
+let upload = null, hasFile = false, submitted = false;
 
 // The importer names command-line options; the dialog has a field for each.
 const inOwnTerms = (text) => text.replace(/(?<= )--([a-z-]+)/g, (option, name) =>
@@ -30,7 +30,7 @@ function showImport(text = "", [names, ...rows] = []) {
 function forgetFile() {
   for (const field of [importFields.table, importFields.replace, ...$("import-options").querySelectorAll("[name]")]) field.value = "";
   offerSheets([]);
-  hasFile = false;
+  hasFile = submitted = false;
 }
 
 function finishImport(parameters, { status, response }) {
@@ -68,6 +68,7 @@ $("import-form").addEventListener("submit", (event) => {
   upload.open("PUT", `/api/roost/import?${String(parameters).replaceAll("+", "%20")}`);
   for (const header of Object.entries(credentials())) upload.setRequestHeader(...header);
   upload.send(file);
+  submitted = true;
   $("import-settings").inert = true;
   report("import-status", "Uploading");
   put("import-close", "Cancel");
@@ -88,7 +89,8 @@ importFields.sheet.addEventListener("change", () => {
 });
 // A preview, and the consent to a doubt or to changed values, belong to one table.
 for (const field of [importFields.db, importFields.table]) field.addEventListener("change", () => {
-  if (!$("import-report").textContent.trim()) return;
+  if (!submitted) return;
+  submitted = false;
   for (const name of ["accept", "widen", "round"]) importFields[name].value = "";
   showImport();
   report("import-status", "Accepted doubts, widening and rounding were reset for this table.");

@@ -112,7 +112,8 @@ function setResults(list, discarded = []) {
   showResult();
 }
 
-function setVariables({ enable_profile: _, ...system }, user) {
+function setVariables({ ...system }, user) {
+  if (system.enable_profile === "true") delete system.enable_profile; // That is the default of each run.
   variables = system;
   userVariables = user;
   stored("variables", JSON.stringify([system, user]));
