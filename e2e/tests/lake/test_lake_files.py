@@ -576,7 +576,9 @@ def test_what_cannot_be_read_is_named(lake, kind, files, more, words):
     ("v2.metadata.json", lambda b: b.replace(b'"format-version":2', b'"format-version":4'), "version 4")])
 def test_an_iceberg_table_with_a_bad_file(lake, end, change, words):
     name = next(NAMES)
-    lake.sql(f"CREATE TABLE folder.bad.{name} AS SELECT 1 k")
+    # A catalog keeps the manifests that it writes, so another one writes these.
+    lake.catalog(f"writer_{name}", {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/folder"})
+    lake.sql(f"CREATE TABLE writer_{name}.bad.{name} AS SELECT 1 k")
     key = next(o["Key"] for o in lake.s3.list_objects(Bucket="lake", Prefix=f"folder/bad/{name}/")["Contents"] if o["Key"].endswith(end))
     whole = lake.s3.get_object(Bucket="lake", Key=key)["Body"].read()
     lake.s3.delete_object(Bucket="lake", Key=key)
