@@ -98,7 +98,8 @@ def first_use(both, sql, runs, rows=40000):
     before = built_rows(both.engine)
     assert {use_of(both, sql) for _ in range(runs)} == {UNUSED}
     await_builds(both.engine, before + rows)
-    return use_of(both, sql)
+    # A pass can pause between its last row and the writing of its summary.
+    return both.engine.wait("the summary is written", lambda: (use := use_of(both, sql)) != UNUSED and use)
 
 
 def restricted(chance):
