@@ -1,6 +1,7 @@
 """A transaction of many small writes combines them, and commits what a model says."""
 
 import random
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -93,3 +94,23 @@ def test_a_killed_write_fails_the_commit(engine, sql):
     with pytest.raises(pymysql.MySQLError, match="killed"):
         sql("COMMIT")
     assert engine.sql("SELECT count(*) FROM d.t") == ((0,),)
+
+
+def test_writes_wait_for_a_cn_only_when_the_transaction_is_nearly_full(engine, sql):
+    def insert(keys):
+        for k in keys:
+            sql(f"INSERT INTO t VALUES ({k})")
+
+    sql(f"CREATE TABLE t (k INT) {STORAGE['shared']}")
+    engine.kill("cn0")
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            engine.wait("the CN is lost", lambda: not engine.alive("cn"))
+            pool.submit(insert, range(900)).result(timeout=120)
+            rest = pool.submit(insert, range(900, 1100))
+            engine.wait("the copy waits", lambda: any("PENDING" in row for row in engine.sql("SHOW RUNNING QUERIES")))
+        finally:
+            engine.back("cn0")
+    rest.result()
+    sql("COMMIT")
+    assert engine.sql("SELECT count(*), count(DISTINCT k) FROM d.t") == ((1100, 1100),)

@@ -3,6 +3,7 @@
 #include "engine/catalog/meta/ids_conflict.h"
 #include "engine/catalog/state/files/vectors.h"
 #include "engine/catalog/state/level.h"
+#include "engine/sql/query/external/await.h"
 #include "engine/sql/query/fileset/subset.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
@@ -132,13 +133,26 @@ static int fold_run(struct sql_session *s, struct run *r, struct sql_txn *copy, 
 	return 0;
 }
 
+/* Small writes to object storage need no CN, but their copy does. It waits for one only if the transaction is nearly full. */
+static bool is_postponed(struct sql_session *s, int64_t table)
+{
+	const struct sql_query_context cx = sql_session_write_context(s);
+	if (s->txn.parts.n + FOLD_WRITES >= META_TXN_PARTS_MAX ||
+	    sql_has_worker(&cx, 1U << META_CN))
+		return false;
+	_cleanup_meta_rdunlock_ struct meta *locked = s->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *stored = meta_table_by_id(locked, table);
+	return stored && stored->storage == META_BUCKET;
+}
+
 static void fold_table(struct sql_session *s, size_t from, int64_t table)
 {
 	_cleanup_(run_clear) struct run r = { .pieces = json_array() };
 	struct sql_txn copy = { .open = true };
 	struct err err = ERR_INIT;
 	find_run(&s->txn, from, table, &r);
-	if (r.places.n > 1 && fold_run(s, &r, &copy, &err) < 0)
+	if (r.places.n > 1 && !is_postponed(s, table) && fold_run(s, &r, &copy, &err) < 0)
 		log_info("table=%s.%s could not combine a transaction's writes: %s", r.last->db,
 		         r.last->name, err.msg);
 	sql_txn_drop(&copy, s->server->meta, err.msg);
