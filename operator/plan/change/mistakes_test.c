@@ -238,6 +238,23 @@ static void a_mistake_at_the_end_of_a_rollout_halts_too(void **unused)
 	sim_free(sim);
 }
 
+static void a_mistake_after_a_restart_at_the_end_of_a_rollout_halts_too(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	sim->role[MODEL_FE].conf = "mem_limit = 60%\n";
+	for (int i = 0; i < TICKS_MAX && sim_current(sim, MODEL_FE) < PODS; i++)
+		sim_tick(sim);
+	sim_operator(sim);
+	sim_delete(sim, MODEL_FE, PODS - 1);
+	sim_controller(sim, MODEL_FE);
+	assert_string_not_equal(sim->role[MODEL_FE].current, sim->role[MODEL_FE].update);
+	edit(sim, WRONG_VALUE, MODEL_FE, true);
+	sim_operator(sim);
+	assert_restarts_keep_the_quorum(sim);
+	sim_free(sim);
+}
+
 static void hibernate(struct sim *sim, bool on)
 {
 	data_set(sim->world, "cr.spec.hibernate", json_boolean(on));
@@ -331,6 +348,7 @@ int main(void)
 		cmocka_unit_test(undoing_repairs_an_edit_made_during_hibernation),
 		cmocka_unit_test(a_mistake_that_comes_with_larger_volumes_halts_too),
 		cmocka_unit_test(a_mistake_at_the_end_of_a_rollout_halts_too),
+		cmocka_unit_test(a_mistake_after_a_restart_at_the_end_of_a_rollout_halts_too),
 		cmocka_unit_test(a_crash_does_not_roll_out_a_comment),
 		cmocka_unit_test(the_service_keeps_its_port_until_all_pods_have_the_new_one),
 	};

@@ -154,14 +154,19 @@ struct step_rollout step_rollout_was(const json_t *live)
 	return (struct step_rollout){ step_is_halted(live), data_get_str(live, STEP_FALLBACK) };
 }
 
+void step_set_fallback(json_t *desired, const char *revision)
+{
+	if (revision)
+		data_set(desired, STEP_FALLBACK, json_string(revision));
+}
+
 void step_set_rollout(json_t *desired, struct step_rollout rollout)
 {
 	data_set(desired, "spec.updateStrategy",
 	         rollout.halts ? json_pack("{s:s, s:{s:i}}", "type", "RollingUpdate",
 	                                   "rollingUpdate", "partition", HALT)
 	                       : json_pack("{s:s}", "type", "OnDelete"));
-	if (rollout.fallback)
-		data_set(desired, STEP_FALLBACK, json_string(rollout.fallback));
+	step_set_fallback(desired, rollout.fallback);
 }
 
 /* A failing probe may be the effect of another pod's failure, as in a lost quorum. */

@@ -26,6 +26,8 @@ struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
                                      const json_t *live);
 struct step_rollout step_rollout_was(const json_t *live);
 void step_set_rollout(json_t *desired, struct step_rollout rollout);
+/* Records the fallback without changing the strategy. revision may be NULL. */
+void step_set_fallback(json_t *desired, const char *revision);
 bool step_is_halted(const json_t *live);
 /* Returns a broken pod of a halted rollout that should return to the current revision, or NULL. One pod keeps trying the new template. */
 const json_t *step_pod_to_roll_back(const struct step *s, enum model_role role, const json_t *live);

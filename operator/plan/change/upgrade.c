@@ -434,12 +434,17 @@ bool step_is_rolling(const struct step *s, enum model_role role, const json_t *l
 }
 
 /* What differs although it was applied was changed on its way in, by a webhook: that is not ours to change again. */
-static bool template_differs(const struct step *s, const json_t *desired, const json_t *live)
+static bool template_differs(const struct step *s, enum model_role role, const json_t *desired,
+                             const json_t *live)
 {
 	if (!step_template_differs(desired, live))
 		return false;
 	_cleanup_json_ json_t *by_hand = json_deep_copy(desired);
-	step_set_rollout(by_hand, step_rollout_was(live));
+	const struct step_rollout was = step_rollout_was(live);
+	if (step_is_rolling(s, role, live))
+		step_set_rollout(by_hand, was);
+	else
+		step_set_fallback(by_hand, was.fallback);
 	return !step_up_to_date(s, by_hand, live) && !step_up_to_date(s, desired, live);
 }
 
@@ -459,7 +464,7 @@ static void choose_strategy(struct step *s, enum model_role role, const json_t *
 	struct tally t;
 	if (!ours_to_roll(&s->m->part[role]))
 		return;
-	bool differs = template_differs(s, desired, live);
+	bool differs = template_differs(s, role, desired, live);
 	if (data_get_int(live, "spec.replicas", 1) <= 1) {
 		if (!differs)
 			repair_single_pod(s, role, live);
@@ -469,13 +474,18 @@ static void choose_strategy(struct step *s, enum model_role role, const json_t *
 		observed(live) ? step_rollout_now(s, role, live) : step_rollout_was(live);
 	next.halts = next.halts && !differs;
 	tally_of(s, role, live, &t);
-	/* The new revision becomes the current one only when its last pod is ready. Until then a further edit needs the fallback. */
-	const bool last_starts =
-		next.fallback && !data_is(live, "status.updateRevision", next.fallback) &&
-		t.ready < data_get_int(live, "spec.replicas", 1) && !step_has_broken_pod(s, role);
+	/* The new revision becomes the current one only when all its pods are ready. Until then a further edit needs the fallback. */
+	const bool needs_fallback = next.fallback &&
+	                            !data_is(live, "status.updateRevision", next.fallback) &&
+	                            !step_has_broken_pod(s, role);
+	const bool last_starts = needs_fallback && t.ready < data_get_int(live, "spec.replicas", 1);
 	const bool unfinished = t.stale > 0 || next.halts || last_starts || !observed(live);
-	if (!differs && !(step_is_rolling(s, role, live) && unfinished))
+	if (!differs && !(step_is_rolling(s, role, live) && unfinished)) {
+		/* A pod may restart before the StatefulSet controller has seen all of them ready. */
+		if (needs_fallback && data_is(live, STEP_FALLBACK, next.fallback))
+			step_set_fallback(desired, next.fallback);
 		return;
+	}
 	step_set_rollout(desired, next);
 	if (!differs && observed(live))
 		restart_next(s, role, live, next.halts);
