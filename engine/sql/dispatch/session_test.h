@@ -140,9 +140,17 @@ int stats_refresh(struct stats *s, int64_t table, struct deadline by,
                   bool (*should_stop)(void *arg), void *arg, struct err *err)
 {
 	(void)s;
+	(void)by;
 	buf_reset(&analyzed);
-	(void)buf_addf(&analyzed, "%d%s", (int)table, deadline_passed(by) ? " later" : "");
+	(void)buf_addf(&analyzed, "%d", (int)table);
 	return should_stop(arg) ? err_set(err, -ECANCELED, "stopped") : 0;
+}
+
+void stats_refresh_async(struct stats *s, int64_t table)
+{
+	(void)s;
+	buf_reset(&analyzed);
+	(void)buf_addf(&analyzed, "%d later", (int)table);
 }
 
 size_t stats_rounds(struct stats *s, struct stats_round **ret)
