@@ -270,12 +270,15 @@ def test_a_pass_that_pauses_while_its_hash_table_grows_adds_each_row_once(engine
 
 
 def test_idle_workers_finish_what_one_run_began():
-    with Faulty(be=1, cn=1) as engine:
+    with Faulty(be=1, cn=1, worker_conf="num_cores = 2") as engine:
         for node, place in ("be0", LOCAL), ("cn0", SHARED):
             both = monthly_ledger(engine, node, place)
+            for table in "f", "entities", "accounts":  # Beside the task that collects statistics, a run may build everything.
+                both.cursor.execute(f"ANALYZE TABLE {table}")
             assert {use_of(both, by_region(0)) for _ in range(6)} == {UNUSED}
             engine.wait("all rows are read once", lambda node=node: built_rows(engine, node) == 240000)
-            assert built_rows(engine, node, ["idle"]) > 120000
+            # A Parquet file here is one row group, and each of the two threads may read one before the run's share ends.
+            assert built_rows(engine, node, ["query"]) <= (2 * 62000 if node == "cn0" else 120000)
             assert sum(use_of(both, by_region(region)).built for region in range(4)) == 4
             assert checked(both, by_region(4)).files == 4 and built_rows(engine, node) == 240000
 
