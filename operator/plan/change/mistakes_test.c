@@ -255,6 +255,19 @@ static void a_mistake_after_a_restart_at_the_end_of_a_rollout_halts_too(void **u
 	sim_free(sim);
 }
 
+static void a_mistake_while_a_majority_restarts_halts_too(void **unused)
+{
+	(void)unused;
+	struct sim *sim = sim_install(&(struct sim_start){ right_conf, right_conf, false });
+	sim_delete(sim, MODEL_FE, 1);
+	sim_delete(sim, MODEL_FE, 2);
+	edit(sim, WRONG_IMAGE, MODEL_FE, true);
+	sim_operator(sim);
+	sim_settle(sim);
+	assert_null(outage(sim));
+	sim_free(sim);
+}
+
 static void hibernate(struct sim *sim, bool on)
 {
 	data_set(sim->world, "cr.spec.hibernate", json_boolean(on));
@@ -348,6 +361,7 @@ int main(void)
 		cmocka_unit_test(undoing_repairs_an_edit_made_during_hibernation),
 		cmocka_unit_test(a_mistake_that_comes_with_larger_volumes_halts_too),
 		cmocka_unit_test(a_mistake_at_the_end_of_a_rollout_halts_too),
+		cmocka_unit_test(a_mistake_while_a_majority_restarts_halts_too),
 		cmocka_unit_test(a_mistake_after_a_restart_at_the_end_of_a_rollout_halts_too),
 		cmocka_unit_test(a_crash_does_not_roll_out_a_comment),
 		cmocka_unit_test(the_service_keeps_its_port_until_all_pods_have_the_new_one),

@@ -230,7 +230,10 @@ struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
 	const char *update = data_text(live, "status.updateRevision");
 	const struct revision old = pods_of(s, role, current), new = pods_of(s, role, update);
 	const bool old_fails = old.pods > 0 && (new.failing ? old.failing : old.broken) == old.pods;
-	if (!*current || (!old.ready && (old_fails || !data_is(live, STEP_FALLBACK, current))))
+	/* No FE is ready while a majority restarts, which says nothing against their revision. */
+	const bool only_restarts = strcmp(current, update) == 0 && old.pods > 0 && !old.broken;
+	const bool trusted = only_restarts || data_is(live, STEP_FALLBACK, current);
+	if (!*current || (!old.ready && (old_fails || !trusted)))
 		return (struct step_rollout){ 0 };
 	const bool unfinished = new.pods < data_get_int(live, "spec.replicas", 1);
 	/* The pod that is missing may be the one that failed. */

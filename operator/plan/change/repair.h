@@ -20,7 +20,7 @@ const json_t *step_lost_backend_to_repair(struct step *s, const json_t *live);
  * the strategy is RollingUpdate with a partition above all pods, which recreates them with the set's current revision. */
 struct step_rollout {
 	bool halts;
-	const char *fallback; /* The current revision, if it is known to work; borrowed from live */
+	const char *fallback; /* The current revision, if it can be trusted; borrowed from live */
 };
 struct step_rollout step_rollout_now(const struct step *s, enum model_role role,
                                      const json_t *live);
