@@ -10,7 +10,7 @@ import pymysql
 import pytest
 from faults_fixture import Faulty
 from files_fixture import Store
-from freezing import freeze
+from freezing import stopped
 
 LOCAL = "DISTRIBUTED BY HASH(k) BUCKETS 12 PROPERTIES ('replication_num' = '2')"
 SHARED = "DISTRIBUTED BY HASH(k) BUCKETS 4 PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
@@ -154,15 +154,9 @@ def test_a_recurring_query_is_bound_once_in_each_run_until_it_is_cached(engine):
 
 def test_a_lost_node_causes_no_binding(engine):
     s = books(engine)
-    freeze(engine.processes["be2"].popen.pid)  # The FE would notice a killed node before it plans.
-    with ThreadPoolExecutor(1) as pool:
-        query = pool.submit(profiled, s, "SELECT sum(k) FROM t")
-        try:
-            engine.wait("the query runs", lambda: any(row["State"] == "RUNNING" for row in s.show("SHOW RUNNING QUERIES")))
-        finally:
-            engine.kill("be2")
-    engine.back("be2")
-    rows, counts = query.result()
+    with stopped(engine.processes["be2"].popen.pid):  # The FE could notice a killed node before it places the query.
+        rows, counts = profiled(s, "SELECT sum(k) FROM t")
+    engine.wait_alive()
     assert (rows, counts["Bindings"]) == (TOTAL, 1)
     assert counts["Snapshots"] == 1 + counts["node_lost"]
 
