@@ -94,6 +94,19 @@ struct listing {
 	bool expressions;
 };
 
+static bool has_columns_of(const json_t *input, const json_t *scan)
+{
+	_cleanup_json_ json_t *names = json_object();
+	const json_t *select = json_object_get(input, "select");
+	DATA_EACH(column, select ? select : json_object_get(input, "columns"))
+		json_object_set_new(names, data_text(column, "name"), json_true());
+	for (struct str rest = str_of(data_text(scan, "Projections")), name;
+	     rest.len && str_split(&rest, '\n', &name);)
+		if (!json_object_getn(names, name.p, name.len))
+			return false;
+	return true;
+}
+
 static int resemblance(const struct listing *l, size_t at, const json_t *scan)
 {
 	const json_t *input = json_array_get(l->inputs, at);
@@ -103,17 +116,7 @@ static int resemblance(const struct listing *l, size_t at, const json_t *scan)
 	if (!str_starts(str_of(data_text(input, "name")),
 	                "__s")) /* its columns have aliases, which the FE resolves */
 		return 1;
-	bool has_columns = true;
-	for (struct str rest = str_of(data_text(scan, "Projections")), name;
-	     rest.len && str_split(&rest, '\n', &name);) {
-		bool found = false;
-		DATA_EACH(column,
-		          json_object_get(input,
-		                          json_object_get(input, "select") ? "select" : "columns"))
-			found |= str_eqs(name, data_text(column, "name"));
-		has_columns &= found;
-	}
-	return 1 + 2 * has_columns +
+	return 1 + 2 * has_columns_of(input, scan) +
 	       (source && source->counters[SCAN_ROWS_RETURNED] ==
 	                          (uint64_t)number(scan, "intermediate_rows"));
 }

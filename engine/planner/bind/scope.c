@@ -84,6 +84,8 @@ static size_t look(const struct bind_context *cx, const struct bind_scope *s, co
 	for (size_t i = 0; i < s->columns.n; i++) {
 		const struct bind_column *c = &s->columns.v[i];
 		const struct bind_relation *r = &s->relations.v[c->relation];
+		if (strcasecmp(c->name, name) != 0)
+			continue;
 		if (s == cx->scope && c->relation < cx->from_relation)
 			continue;
 		/* The target of a MERGE is the last relation of the outermost query. */
@@ -94,8 +96,6 @@ static size_t look(const struct bind_context *cx, const struct bind_scope *s, co
 		if (table ? strcasecmp(r->alias, table) != 0 : c->hidden)
 			continue;
 		if (db && (!r->db || !is_in(r->db, db)))
-			continue;
-		if (strcasecmp(c->name, name) != 0)
 			continue;
 		if (!found++)
 			*ret = c;
