@@ -14,7 +14,7 @@ from cli_fixture import command, roost
 from engine_fixture import PATIENCE, Engine
 
 pytestmark = pytest.mark.quick
-ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
+ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 3"
 ALL = "SELECT * FROM shop.items ORDER BY id"
 
 

@@ -14,7 +14,7 @@ from workbench_fixture import Page
 
 pytestmark = pytest.mark.long("clients")
 
-ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 8"
+ENDLESS = "SELECT count(*) FROM range(100000000000000) WHERE range % 7 = 3"
 
 
 @pytest.fixture(scope="module")

@@ -31,7 +31,7 @@ def metric(e, name):
 def test_a_retry_for_memory_blocks_nobody(e):
     """The endless query has a process of its own, which the greedy one must not cost it."""
     with ThreadPoolExecutor() as pool, e.connect(init_command="SET query_mem_limit = 50000000") as link:
-        endless = pool.submit(link.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 9")
+        endless = pool.submit(link.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 3")
         try:
             e.wait("it runs", lambda: metric(e, "starrocks_be_resource_group_running_queries"))
             greedy = pool.submit(e.sql, "SELECT array_length(array_agg(repeat(md5(range), 100))) FROM range(10000000)")
@@ -55,7 +55,7 @@ def test_only_the_greedy_query_of_a_process_is_retried(e):
     group = {"init_command": "SET resource_group = 'shared'"}
     before = len(retries(e))
     with ThreadPoolExecutor() as pool, e.connect(**group) as old, e.connect(**group) as link:
-        endless = pool.submit(old.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 8")
+        endless = pool.submit(old.cursor().execute, "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 3")
         try:
             e.wait("it runs", lambda: metric(e, "starrocks_be_resource_group_running_queries"))
             greedy = pool.submit(link.cursor().execute, "SELECT array_length(array_agg(md5(md5(range)))) FROM range(100000000)")

@@ -87,7 +87,7 @@ def test_the_number_of_running_tasks_is_a_setting(engine):
 
     engine.sql("CREATE DATABASE tasks")
     for i in range(3):
-        engine.sql(f"SUBMIT TASK t{i} AS CREATE TABLE t{i} AS SELECT count(*) n FROM range(1000000000000) WHERE range % 7 = 8",
+        engine.sql(f"SUBMIT TASK t{i} AS CREATE TABLE t{i} AS SELECT count(*) n FROM range(1000000000000) WHERE range % 7 = 3",
                    database="tasks")
     engine.wait("one runs", lambda: states() == {"RUNNING": 1, "PENDING": 2})
     for i in (2, 1, 0):

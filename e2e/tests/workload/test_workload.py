@@ -14,7 +14,7 @@ from engine_fixture import BUILD
 from faults_fixture import KINDS, Faulty, call
 
 ROWS = 3000
-ENDLESS = "SELECT count(*) FROM w.t a, w.t b, w.t c, w.t d WHERE (a.k * b.k + c.k * d.k) % 7 = 9"
+ENDLESS = "SELECT count(*) FROM w.t a, w.t b, w.t c, w.t d WHERE (a.k * b.k + c.k * d.k) % 7 = 3"
 SUM, RIGHT = "SELECT sum(k) FROM w.t", sum(range(ROWS))
 NO_SPILL = "SELECT array_length(array_agg(a.k * b.k)) FROM w.t a, w.t b WHERE b.k < 1500"  # 4.5 million values in one array
 RUNNING = "starrocks_be_resource_group_running_queries"
@@ -185,7 +185,7 @@ def test_a_light_group_gives_way():
         e.wait("one core", lambda: e.nodes("be")[0]["CpuCores"] == "1")
         for name, weight in (("light", 1), ("heavy", 9)):
             e.sql(f"CREATE RESOURCE GROUP {name} WITH ('cpu_weight' = '{weight}', 'mem_limit' = '40%')")
-        statement = "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 9"
+        statement = "SELECT count(*) FROM range(1000000000000) WHERE range % 7 = 3"
         with endless(e, "heavy", statement), endless(e, "light", statement):
             before = used()
             e.wait("both have run", lambda: sum(used()) - sum(before) > 2000 and used()[0] > before[0])

@@ -47,7 +47,7 @@ static int failed(struct duck_session *s, const struct call *c, struct err *err)
 static int parse(struct duck_session *s, const char *sql, struct call *c, struct err *err)
 {
 	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)s->con;
-	if (duckdb_v2_parse_sql(con, sql, &c->parsed, &c->error) ||
+	if (duckdb_v2_parse_sql(con, sql, true, &c->parsed, &c->error) ||
 	    duckdb_v2_statement_iterator_next(c->parsed, &c->statement, &c->error) ||
 	    duckdb_v2_statement_iterator_next(c->parsed, &c->second, &c->error))
 		return failed(s, c, err);

@@ -161,12 +161,12 @@ duckdb_state duck_values_register(duckdb_connection con)
 {
 	duckdb_state state = duck_functions_add(con, functions, ARRAY_LEN(functions));
 	duckdb_state (*const families[])(duckdb_connection) = {
-		duck_exact_register,        duck_decimal256_register, duck_distinct_register,
-		duck_bytes_register,        duck_bitmaps_register,    duck_sketches_register,
-		duck_aes_register,          duck_events_register,     duck_sort_key_register,
-		duck_spatial_register,      duck_kernels_register,    duck_overloads_register,
-		duck_casts_register,        duck_times_register,      duck_trino_register,
-		duck_trino_strings_register
+		duck_exact_register,    duck_decimal256_register,   duck_distinct_register,
+		duck_bytes_register,    duck_bitmaps_register,      duck_sketches_register,
+		duck_aes_register,      duck_events_register,       duck_sort_key_register,
+		duck_spatial_register,  duck_kernels_register,      duck_overloads_register,
+		duck_rounding_register, duck_casts_register,        duck_times_register,
+		duck_trino_register,    duck_trino_strings_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(families) && state == DuckDBSuccess; i++)
 		state = families[i](con);

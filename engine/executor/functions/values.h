@@ -106,6 +106,8 @@ duckdb_state duck_trino_strings_register(duckdb_connection con);
 duckdb_state duck_kernels_register(duckdb_connection con);
 /* overloads.c */
 duckdb_state duck_overloads_register(duckdb_connection con);
+/* rounding.c */
+duckdb_state duck_rounding_register(duckdb_connection con);
 /* casts.c */
 duckdb_state duck_casts_register(duckdb_connection con);
 /* bitmaps.c */

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "engine/common/types/divisor.h"
+#include "engine/executor/functions/rounding.h"
 #include "engine/executor/preagg/expr_priv.h"
 #include "engine/executor/scan/condition.h"
 
@@ -137,13 +138,6 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
 		EACH((int64_t)((uint64_t)a[i] * (uint64_t)power));
 }
 
-/* As DuckDB does it: a value that overflows on the way stays as it is. */
-SEGMENT_INLINE double rounded(double value, double power)
-{
-	double result = round(value * power) / power;
-	return isfinite(result) ? result : value;
-}
-
 SEGMENT_INLINE void run_rounding(const struct preagg_step *step, struct operands x,
                                  int64_t *restrict out)
 {
@@ -154,7 +148,7 @@ SEGMENT_INLINE void run_rounding(const struct preagg_step *step, struct operands
 	else if (step->op == OP_CEIL && real)
 		EACH(stored(ceil(preagg_real(a[i]))));
 	else if (step->op == OP_ROUND)
-		EACH(stored(rounded(preagg_real(a[i]), (double)power)));
+		EACH(stored(duck_round_scaled(preagg_real(a[i]), (double)power)));
 	else if (step->op == OP_SINGLE)
 		EACH(stored((float)preagg_real(a[i])));
 	else if (step->op == OP_FLOOR)

@@ -75,14 +75,11 @@ SEGMENT_INLINE wide chosen(int64_t mask, wide a, wide b)
 	return b ^ ((a ^ b) & bits);
 }
 
-/* Converts an integer of `width` bytes as DuckDB does, which may round twice for 16 bytes. */
+/* Converts an integer of `width` bytes. The conversion of 64 bits is a single instruction. */
 SEGMENT_INLINE double real_of(size_t width, __int128 value)
 {
-	const int64_t high = (int64_t)(value >> 64);
-	if (width < sizeof(value))
-		return (double)(int64_t)value;
-	return high == -1 ? -(double)~(uint64_t)value - 1
-	                  : (double)(uint64_t)value + (double)high * 0x1p64;
+	return width < sizeof(value) || value == (int64_t)value ? (double)(int64_t)value
+	                                                        : (double)value;
 }
 
 /* Zero has one bit. */

@@ -92,11 +92,29 @@ static void move_conditions(struct duck_task *t, struct duck_input *in)
 		in->filtered = xasprintf("SELECT 1 FROM %.*s%s", STR_ARG(from), buf_cstr(&rest));
 }
 
+static struct str join_of(const struct duck_task *t, const struct duck_input *in)
+{
+	return duck_fragment_part(t, json_object_get(parts_of(t, in), "join"));
+}
+
+/* Whether the join's left side is the join of another input, which ends just before its closing parenthesis. */
+static bool follows_join(const struct duck_task *t, struct str join)
+{
+	for (size_t i = 0; i < t->inputs.n; i++) {
+		const struct str left = join_of(t, &t->inputs.v[i]);
+		if (left.len && left.p + left.len + 1 == join.p)
+			return true;
+	}
+	return false;
+}
+
 void duck_fragment_drop_join(struct duck_task *t, const struct duck_input *in)
 {
-	struct str join = duck_fragment_part(t, json_object_get(parts_of(t, in), "join"));
+	/* DuckDB rejects parentheses around a single table, so they keep a join that its optimizer removes. */
+	static const char no_effect[] = " ANTI JOIN (SELECT 1 WHERE FALSE) ON TRUE";
+	const struct str join = join_of(t, in);
 	if (join.len && !in->has_conditions)
-		duck_fragment_replace(t, join, "");
+		duck_fragment_replace(t, join, follows_join(t, join) ? "" : no_effect);
 }
 
 static int by_position(const void *a, const void *b)

@@ -98,7 +98,7 @@ static const struct trino_row rows[] = {
 	  "duck_list_count($2) = cardinality($1) + cardinality($2), false, NULL))" },
 	{ "contains", 2,
 	  "if(duck_list_contains($1, $2), true, " TRINO_WITHOUT_NULLS(
-		  "duck_list_contains($1, $2)") ")" },
+		  "if($2 IS NULL, NULL, duck_list_contains($1, $2))") ")" },
 	{ "contains_sequence", 2, "array_contains_seq" },
 	{ "element_at,element_at index", 2, "($1)[$2]" },
 	{ "filter", 2, "duck_list_filter" },
@@ -198,7 +198,7 @@ static const struct trino_row rows[] = {
 	{ "url_encode", 1, "replace(url_encode($1), '%20', '+')" },
 
 	{ "json_array_contains", 2,
-	  "if(duck_json_type(trino_json($1)) = 'ARRAY', "
+	  "if(duck_json_type(trino_json($1)) = 'ARRAY' AND $2 IS NOT NULL, "
 	  "duck_list_contains(duck_json_extract(coalesce(trino_json($1), '[]'), '$[*]'), "
 	  "duck_to_json($2)), NULL)" },
 	{ "json_array_get", 2,

@@ -1,4 +1,4 @@
-/* Avoids the plans for which DuckDB 2.0.0 returns wrong results. DuckDB 2.0.1 fixes all of them, and makes this file unnecessary.
+/* Avoids the plans for which DuckDB 2.0.0 returns wrong results. Only the workers of 0.4.7 run it, so this file goes with level 20.
  *
  * Each rule changes only statements with the shape of its bug, mostly by hiding an expression from the optimizer. The expression stays hidden in
  * DuckDB's logical plan, and therefore in the stages that are generated from it. The functions take lowered trees (kernels.h), and do not modify

@@ -7,7 +7,8 @@
 #define JOIN OPERATOR "join_type mark_index left_projection_map right_projection_map "
 #define EXPRESSION "expression_class type alias query_location query_location_length return_type "
 /* function_data is derived from the arguments again; check_call() has the exceptions. */
-#define CALL EXPRESSION "children arguments original_arguments qname has_serialize function_data "
+#define FUNCTION "arguments positional_arguments qname has_serialize function_data "
+#define CALL EXPRESSION FUNCTION "children original_arguments "
 
 static const char *const known[][2] = {
 	{ "BOUND_REF", EXPRESSION "index" },
@@ -23,9 +24,9 @@ static const char *const known[][2] = {
 	  CALL "partitions orders filters ignore_nulls start end start_expr end_expr "
 	       "sql_range_order_type" },
 	{ "LOGICAL_GET",
-	  OPERATOR "returned_types names projection_ids table_filters arguments qname "
-	           "has_serialize function_data parameters input_table_types "
-	           "input_table_names column_indexes extra_info table_filters_by_projection" },
+	  OPERATOR FUNCTION "returned_types names projection_ids table_filters parameters "
+	                    "input_table_types input_table_names column_indexes extra_info "
+	                    "table_filters_by_projection" },
 	{ "LOGICAL_FILTER", OPERATOR "expressions projection_map" },
 	{ "LOGICAL_PROJECTION", OPERATOR "expressions" },
 	{ "LOGICAL_AGGREGATE_AND_GROUP_BY",

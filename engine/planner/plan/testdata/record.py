@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records the trees of cases.txt and refused.txt with DuckDB 2.0 (pip install duckdb==2.0.0): asts.json, refused.json."""
+"""Records the trees of cases.txt and refused.txt with DuckDB 2.0 (pip install duckdb==2.0.1): asts.json, refused.json."""
 import json
 import pathlib
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs the golden plans stage by stage in DuckDB 2.0 and compares with the query run whole. It reads them as JSON from build/,
-where query_test writes them with ROOST_WRITE_GOLDEN=1. Needs duckdb==2.0.0; exits non-zero with the names that differ."""
+where query_test writes them with ROOST_WRITE_GOLDEN=1. Needs duckdb==2.0.1; exits non-zero with the names that differ."""
 import json
 import math
 import pathlib
