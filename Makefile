@@ -58,6 +58,8 @@ else
 BRANCH_PROTECTION := -fcf-protection=full
 endif
 
+# The images and the arm64 build use Debian 12's GCC, which knows C23 only by the name of its draft.
+STD := $(shell $(CC) -std=gnu23 -E - </dev/null >/dev/null 2>&1 && echo -std=gnu23 || echo -std=gnu2x)
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Werror
 ifeq ($(SAN),)
 # What is shipped is hardened; what a compiler does not know is left out, the rest is the same.
@@ -71,7 +73,7 @@ else
 # Their reports need only line numbers; add CFLAGS=-g2 for a debugger.
 HARDEN := -O1 -g1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
 endif
-CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(call quoted,$(CURDIR))=. \
+CFLAGS_ALL = $(STD) -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(call quoted,$(CURDIR))=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MD -MP $(CFLAGS)
 # Two hundred test programs are linked, which lld does faster; what is shipped is linked by the system's linker.
 LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
@@ -154,7 +156,7 @@ endif
 define compile_library
 @mkdir -p $(@D)
 @echo "  CC    $<"
-@$(CCACHE) $(CC) -std=gnu17 -O2 $(1) -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
+@$(CCACHE) $(CC) $(STD) -O2 $(1) -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
 endef
 $(O)/croaring.o: $(ROARING)/roaring.c
 	$(call compile_library,-DNDEBUG)

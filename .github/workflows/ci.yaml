@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     container:
-      image: debian:12
+      image: python:3.14-slim-bookworm
       options: --privileged --init --cgroupns=host --shm-size=2g
       volumes:
       - /lib/modules:/lib/modules:ro

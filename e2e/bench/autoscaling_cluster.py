@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import boto3
 import duckdb
@@ -26,8 +26,6 @@ from conftest import Cluster, wait_until  # noqa: E402
 from engine_fixture import Client  # noqa: E402
 from kubelet_fixture import IMAGE, NAME, Quick, Scaler  # noqa: E402
 
-T = TypeVar("T")
-A = TypeVar("A", bound="Arm")
 MOST = 16  # well above the need, or the maximum would size both pools
 CPU = "80m"
 OVERCOMMIT = 2  # the limit over the request, so that both full pools fit on two cores
@@ -237,7 +235,7 @@ def ledger() -> Iterator[pathlib.Path]:
         yield pathlib.Path(folder)
 
 
-def each(arms: list[A], step: Callable[[A], T]) -> list[T]:
+def each[A: Arm, T](arms: list[A], step: Callable[[A], T]) -> list[T]:
     with ThreadPoolExecutor(len(arms)) as pool:
         return list(pool.map(step, arms))
 

@@ -159,7 +159,7 @@ class Figures(NamedTuple):
     p95: float
 
     @classmethod
-    def of(cls, arm: dict[str, Any]) -> "Figures":
+    def of(cls, arm: dict[str, Any]) -> Figures:
         return cls(sum(one["pods"] for one in arm["samples"]) * SPEED / 3600, p95([one["took"] for one in arm["reports"]]) * SPEED)
 
 

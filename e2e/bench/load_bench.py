@@ -85,7 +85,7 @@ class Source:
     def insert(self) -> None:
         self.engine.sql(f"INSERT INTO d.t SELECT * FROM {self.store.files('*', format='csv', schema=COLUMNS)}")
 
-    def seconds(self, load: Callable[["Source"], None]) -> float:
+    def seconds(self, load: Callable[[Source], None]) -> float:
         start = time.monotonic()
         load(self)
         elapsed = time.monotonic() - start

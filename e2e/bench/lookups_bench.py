@@ -89,7 +89,7 @@ def main() -> None:
     parser.add_argument("--batches", type=int, default=1000, help="of lookups whose CPU time is measured")
     parser.add_argument("--rounds", type=int, default=3, help="of throughput runs")
     args = parser.parse_args()
-    subprocess.run(["sh", "-c", "gcc -O2 -std=gnu17 -D_GNU_SOURCE -Wall -o build/sqlload e2e/bench/sqlload.c "
+    subprocess.run(["sh", "-c", "gcc -O2 -std=gnu23 -D_GNU_SOURCE -Wall -o build/sqlload e2e/bench/sqlload.c "
                     "$(mariadb_config --cflags --libs) -lpthread"], cwd=REPO, check=True)
     with Engine(be=1, worker_conf="mem_limit = 2G") as engine:
         fill(engine)

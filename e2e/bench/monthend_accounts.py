@@ -62,7 +62,8 @@ def choices(duck: duckdb.DuckDBPyConnection, level: str, lists: list[str]) -> li
 
 def create_accounts(engine: scan_bench.Engine, duck: duckdb.DuckDBPyConnection, journal: str, lists: list[str], n: int) -> list[Account]:
     root, accounts = login(engine), []
-    scopes = {level: itertools.cycle(choices(duck, level, lists)) for level in ("country", "region")} | {"company": itertools.cycle([{}])}
+    scopes = {level: itertools.cycle(choices(duck, level, lists)) for level in ("country", "region")}
+    scopes["company"] = itertools.cycle([{}])
     for sql in ("CREATE ROLE finance", "CREATE ROLE controllers", "GRANT finance TO ROLE controllers",
                 "GRANT SELECT ON ALL TABLES IN DATABASE ledger TO ROLE finance", f"GRANT SELECT ON TABLE {journal} TO ROLE finance",
                 f"CREATE TABLE rights (login VARCHAR(64), entity VARCHAR(8)) {LOCAL}",

@@ -54,7 +54,7 @@ class Run:
     rows: list[tuple]
 
     @classmethod
-    def of(cls, engine: Cluster, cursor: Any, sql: str) -> "Run":
+    def of(cls, engine: Cluster, cursor: Any, sql: str) -> Run:
         before, began = engine.cpu(), time.perf_counter()
         cursor.execute(sql)
         rows, seconds = list(cursor.fetchall()), time.perf_counter() - began
@@ -163,7 +163,7 @@ class Crowd:
                 if not self.stopped.is_set():
                     self.failures.put(str(error))
 
-    def __enter__(self) -> "Crowd":
+    def __enter__(self) -> Crowd:
         self.engine.limits.limit_all(True)
         self.pool.map(self.session, self.cursors)
         return self

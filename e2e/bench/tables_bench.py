@@ -46,7 +46,7 @@ class Watch:
         self.ends = threading.Event()
         self.thread = threading.Thread(target=self.run)
 
-    def __enter__(self) -> "Watch":
+    def __enter__(self) -> Watch:
         self.thread.start()
         return self
 

@@ -17,13 +17,13 @@ class Table:
     """A table with the dimensions that it refers to. One that only filters can be a subquery."""
     name: str
     where: str = "TRUE"
-    children: tuple["Table", ...] = ()
+    children: tuple[Table, ...] = ()
     filters_only: bool = False
 
-    def all(self) -> list["Table"]:
+    def all(self) -> list[Table]:
         return [self, *(t for child in self.children for t in child.all())]
 
-    def joins(self) -> list[tuple["Table", str]]:
+    def joins(self) -> list[tuple[Table, str]]:
         return [pair for c in self.children for pair in [(c, JOINS[self.name, c.name]), *c.joins()]]
 
 

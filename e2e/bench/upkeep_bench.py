@@ -53,7 +53,7 @@ class Journal:
                             "WHEN MATCHED THEN UPDATE SET amount = t.amount + 1 "
                             "WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.day, s.entity, s.account, s.amount, s.memo)")
 
-    def write_until(self, write: Callable[["Journal"], None], commits: int) -> None:
+    def write_until(self, write: Callable[[Journal], None], commits: int) -> None:
         while self.commits < commits:
             write(self)
 

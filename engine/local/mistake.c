@@ -32,7 +32,9 @@ bool local_mistake_find(const char *message, struct str sql, struct local_mistak
 {
 	const bool syntax = str_starts(str_of(message), SYNTAX " at ");
 	const char *last = strrchr(message, '(');
-	const char *p = syntax ? message + strlen(SYNTAX) : last && last > message ? last - 1 : "";
+	if (!syntax && (!last || last == message))
+		return false;
+	const char *p = syntax ? message + strlen(SYNTAX) : last - 1;
 	uint64_t line = 0, column = 0;
 	if (!take(&p, syntax ? " at line " : " (line ") || !take_number(&p, &line) || !line ||
 	    !take(&p, ", column ") || !take_number(&p, &column) ||

@@ -195,7 +195,7 @@ def test_sasl_over_tls_and_privileges(engine, kafka):
 
 @pytest.mark.parametrize("bits", [256, 512])
 def test_scram(engine, kafka, bits):
-    kafka.add_scram_user(f"SCRAM-SHA-{bits}")
+    kafka.add_scram_user(bits)
     job = Job(engine, kafka)
     job.send("1\ta\t0")
     job.create(source={"kafka_broker_list": kafka.secure, "property.security.protocol": "SASL_SSL",

@@ -8,6 +8,8 @@ from engine_fixture import PATIENCE, REPO, Engine
 from faults_fixture import S3_PASSWORD, S3_USER
 from files_fixture import pairs
 
+# Spark 3.5 and Flink 1.19, for which StarRocks' connectors are built, do not run on Java 25.
+JAVA = "/usr/lib/jvm/default-java/bin/java"
 OPENS = [f"--add-opens=java.base/{p}=ALL-UNNAMED" for p in ("java.nio", "java.util", "java.lang", "sun.nio.ch", "sun.util.calendar")]
 
 
@@ -23,7 +25,7 @@ class Connector:
         self.http = [f"127.0.0.1:{p[0]}" for p in ports]
         self.jdbc = "jdbc:mysql://" + ",".join(f"127.0.0.1:{p[2]}" for p in ports)
         jars = subprocess.check_output([REPO / "e2e/tools/drivers", self.program], text=True).strip() + "/" + self.program
-        self.process = subprocess.Popen(["java", "-Xmx3g", *java_options, *OPENS, "-cp", f"{jars}/*:{jars}/classes", "Run"],
+        self.process = subprocess.Popen([JAVA, "-Xmx3g", *java_options, *OPENS, "-cp", f"{jars}/*:{jars}/classes", "Run"],
                                         cwd=engine.folder, env={**os.environ, "SPARK_LOCAL_IP": "127.0.0.1"},
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.reader = ThreadPoolExecutor(1)

@@ -63,7 +63,7 @@ class State(NamedTuple):
     def transaction(self, client: str) -> Transaction | None:
         return next((transaction for owner, transaction in self.open if owner == client), None)
 
-    def having(self, client: str, transaction: Transaction | None) -> "State":
+    def having(self, client: str, transaction: Transaction | None) -> State:
         others = {pair for pair in self.open if pair[0] != client}
         return self._replace(open=frozenset(others | {(client, transaction)} if transaction else others))
 

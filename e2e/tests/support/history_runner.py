@@ -47,7 +47,7 @@ class LoadError(Exception):
 class Client:
     """A session, and a thread that runs its steps in order."""
 
-    def __init__(self, run: "Run", name: str, number: int) -> None:
+    def __init__(self, run: Run, name: str, number: int) -> None:
         self.run, self.name, self.number = run, name, number
         self.thread = ThreadPoolExecutor(1)
         self.last: Future | None = None

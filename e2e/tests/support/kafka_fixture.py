@@ -71,9 +71,8 @@ class Kafka:
         print(verb, topic, n, file=self.process.stdin, flush=True)
         assert "done\n" in (self.process.stdout or ()), "the broker has ended"
 
-    def add_scram_user(self, mechanism: str) -> None:
-        subprocess.run([*JAVA, "-cp", f"{self.jars}/*", "kafka.admin.ConfigCommand", "--bootstrap-server", self.plain, "--alter",
-                        "--user", "app", "--add-config", f"{mechanism}=[password={PASSWORD}]"], check=True, timeout=PATIENCE)
+    def add_scram_user(self, bits: int) -> None:
+        self.admin("scram-sha", PASSWORD, bits)
 
     def client_chain(self) -> tuple[str, str]:
         """A key, and its certificate followed by that of an intermediate CA. The broker trusts only the root."""

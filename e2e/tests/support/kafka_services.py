@@ -31,7 +31,7 @@ def msk_expiry(token: str) -> float:
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    server: "Services"
+    server: Services
 
     def respond(self, status: int, body: object = None) -> None:
         self.send_response(status)

@@ -26,7 +26,7 @@ class Ledger:
         self.kinds: list[Callable[[int], None]] = [self.insert, self.load, self.update, self.read]
         self.threads = [threading.Thread(target=self.run, args=(kind,), daemon=True) for kind in self.kinds]
 
-    def __enter__(self) -> "Ledger":
+    def __enter__(self) -> Ledger:
         spread = "DISTRIBUTED BY HASH(side) BUCKETS 2 PROPERTIES ('replication_num' = '3')"
         for statement in ("CREATE DATABASE l", f"CREATE TABLE l.postings (side INT, number INT) {spread}",
                           f"CREATE TABLE l.balance (side INT NOT NULL, amount INT) PRIMARY KEY (side) {spread}",

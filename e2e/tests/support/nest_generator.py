@@ -268,7 +268,7 @@ class Nest:
         ctes = ", ".join(f"c{i} AS MATERIALIZED ({body})" for i, body in enumerate(bodies))
         return in_dialect(f"WITH {ctes} {self.query(f'c{len(self.layers)}', tables, draw)}", True)
 
-    def smaller(self) -> Iterator["Nest"]:
+    def smaller(self) -> Iterator[Nest]:
         for i in range(len(self.layers)):
             yield dataclasses.replace(self, layers=self.layers[:i] + self.layers[i + 1:])
         for i in range(len(self.conditions)):

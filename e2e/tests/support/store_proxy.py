@@ -26,7 +26,7 @@ class Request:
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "StoreProxy"
+    server: StoreProxy
 
     def handle(self) -> None:
         self.store = http.client.HTTPConnection("127.0.0.1", self.server.store_port, timeout=600)

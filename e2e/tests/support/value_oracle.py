@@ -69,7 +69,7 @@ BIGINT = Type("integer", 19)
 @dataclasses.dataclass(frozen=True)
 class Expr:
     form: str  # with {0}, {1}… for the operands
-    operands: tuple["Expr", ...]
+    operands: tuple[Expr, ...]
     type: Type
     values: tuple[Any, ...]
     column: bool = False

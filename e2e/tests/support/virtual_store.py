@@ -31,19 +31,19 @@ class Request(NamedTuple):
 
 
 class Requests(list[Request]):
-    def of(self, method: str, part: str) -> "Requests":
+    def of(self, method: str, part: str) -> Requests:
         return Requests(request for request in self if request.method == method and part in request.key)
 
     @property
-    def data(self) -> "Requests":
+    def data(self) -> Requests:
         return self.of("GET", ".parquet")
 
     @property
-    def manifests(self) -> "Requests":
+    def manifests(self) -> Requests:
         return self.of("GET", "/manifest-")
 
     @property
-    def exchange_puts(self) -> "Requests":
+    def exchange_puts(self) -> Requests:
         return self.of("PUT", "_exchange/")
 
     @property
@@ -67,7 +67,7 @@ def error(status: int, code: str) -> Reply:
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "VirtualStore"
+    server: VirtualStore
 
     def handle(self) -> None:
         with contextlib.suppress(ConnectionError):  # a client abandons the slower of two hedged requests

@@ -51,6 +51,8 @@ public class Broker {
 					}
 					case "stop" -> second.shutdown();
 					case "encode" -> encode(name, n);
+					case "scram-sha" -> admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion("app",
+							new ScramCredentialInfo(ScramMechanism.fromMechanismName("SCRAM-SHA-" + n), 4096), name))).all().get();
 					default -> admin.deleteRecords(Map.of(new TopicPartition(name, 0), RecordsToDelete.beforeOffset(n))).all().get();
 				}
 				System.out.println("done");
