@@ -153,12 +153,16 @@ def test_a_recurring_query_is_bound_once_in_each_run_until_it_is_cached(engine):
 
 
 def test_a_lost_node_causes_no_binding(engine):
-    s = books(engine)
-    with stopped(engine.processes["be2"].popen.pid):  # The FE could notice a killed node before it places the query.
-        rows, counts = profiled(s, "SELECT sum(k) FROM t")
-    engine.wait_alive()
-    assert (rows, counts["Bindings"]) == (TOTAL, 1)
-    assert counts["Snapshots"] == 1 + counts["node_lost"]
+    """If one other node has all tablets of the lost task, it runs the task without a new plan. That varies between tables."""
+    for _ in range(20):
+        s = books(engine)
+        with stopped(engine.processes["be2"].popen.pid):  # The FE could notice a killed node before it places the query.
+            rows, counts = profiled(s, "SELECT sum(k) FROM t")
+        engine.wait_alive()
+        assert (rows, counts["Bindings"], counts["Snapshots"]) == (TOTAL, 1, 1 + counts.get("node_lost", 0))
+        if "node_lost" in counts:
+            return
+    pytest.fail("no query was planned again")
 
 
 def test_the_wait_of_a_policy_for_a_cn_is_not_planning_time(engine):
