@@ -27,7 +27,7 @@ def authority(folder):
     """A CA with a server's and a client's certificate of it."""
     folder.mkdir()
     openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / "ca.key", "-out", folder / "ca.crt", "-days", "2", "-subj",
-            f"/CN={folder.name}")
+            f"/CN={folder.name}", "-addext", "keyUsage=critical,keyCertSign")
     for name, more in (("server", "subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth"), ("client", "extendedKeyUsage=clientAuth")):
         (folder / "ext").write_text(more + "\n")
         openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / f"{name}.key", "-out", folder / "csr", "-subj", f"/CN={name}")

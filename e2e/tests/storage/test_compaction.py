@@ -51,6 +51,7 @@ def test_only_the_newer_files_of_a_due_partition_are_rewritten(engine, kind):
 def test_loads_slow_down_until_compaction_has_caught_up(engine):
     engine.sql(f"CREATE TABLE d.behind (k INT) {KINDS['bucket']}")
     engine.kill("cn0")
+    engine.wait("the CN is lost", lambda: not engine.alive("cn"))
     insert_at_once(engine, "behind", range(150))
     engine.wait("the slowdown", lambda: metric(engine, "slowed_tables") == 1)
     began = time.monotonic()

@@ -100,7 +100,7 @@ class KedaPlane(Plane):
         at = self.folder / folder
         at.mkdir()
         run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "365", "-keyout", at / "ca.key", "-out", at / "ca.crt",
-            "-subj", f"/CN={folder}")
+            "-subj", f"/CN={folder}", "-addext", "keyUsage=critical,keyCertSign")
         run("openssl", "req", "-newkey", "rsa:2048", "-nodes", "-keyout", at / f"{name}.key", "-out", at / "req", "-subj", f"/CN={common_name}")
         (at / "ext").write_text(f"subjectAltName={names}\nextendedKeyUsage=serverAuth,clientAuth\n")
         run("openssl", "x509", "-req", "-in", at / "req", "-CA", at / "ca.crt", "-CAkey", at / "ca.key", "-CAcreateserial", "-days", "365",

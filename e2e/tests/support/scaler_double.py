@@ -31,7 +31,7 @@ def certificates(folder, san="IP:127.0.0.1"):
         subprocess.run(["openssl", *map(str, args)], check=True, capture_output=True)
 
     openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / "ca.key", "-out", folder / "ca.pem", "-days", "30",
-            "-subj", "/CN=test ca")
+            "-subj", "/CN=test ca", "-addext", "keyUsage=critical,keyCertSign")
     (folder / "san").write_text(f"subjectAltName={san}\n")
     openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / "fe.key", "-out", folder / "fe.csr", "-subj", "/CN=fe")
     (folder / "index.txt").write_text("")
