@@ -59,30 +59,30 @@ static size_t *assign_strata(const stats_candidates *p, size_t n_partitions)
 	return strata;
 }
 
-bool stats_choose(stats_candidates *p, size_t n_partitions)
+bool stats_choose(stats_candidates *candidates, size_t n_partitions)
 {
 	struct stratum strata[STATS_STRATA_MAX] = { 0 };
-	autofree size_t *of = assign_strata(p, n_partitions);
-	const size_t all = p->n;
-	for (size_t i = 0; i < p->n; i++) {
-		struct stratum *s = &strata[of[p->v[i].partition]];
-		s->rows += p->v[i].rows;
-		if (p->v[i].rows > s->largest.rows)
-			s->largest = p->v[i];
+	autofree size_t *of = assign_strata(candidates, n_partitions);
+	const size_t all = candidates->n;
+	for (size_t i = 0; i < candidates->n; i++) {
+		struct stratum *s = &strata[of[candidates->v[i].partition]];
+		s->rows += candidates->v[i].rows;
+		if (candidates->v[i].rows > s->largest.rows)
+			s->largest = candidates->v[i];
 	}
-	keep_largest_and_newest(p);
-	for (size_t i = 0; i < p->n; i++)
-		strata[of[p->v[i].partition]].chosen_rows += p->v[i].rows;
+	keep_largest_and_newest(candidates);
+	for (size_t i = 0; i < candidates->n; i++)
+		strata[of[candidates->v[i].partition]].chosen_rows += candidates->v[i].rows;
 	for (struct stratum *s = strata; s < strata + STATS_STRATA_MAX; s++) {
 		if (s->chosen_rows >= s->largest.rows) /* a few new rows cannot stand for it */
 			continue;
-		vec_push(p, s->largest);
+		vec_push(candidates, s->largest);
 		s->chosen_rows += s->largest.rows;
 	}
-	for (struct stats_candidate *f = p->v; f != vec_end(p); f++) {
+	for (struct stats_candidate *f = candidates->v; f != vec_end(candidates); f++) {
 		const struct stratum *s = &strata[of[f->partition]];
 		f->weight =
 			f->rows ? (int64_t)((__uint128_t)f->rows * s->rows / s->chosen_rows) : 0;
 	}
-	return p->n < all;
+	return candidates->n < all;
 }

@@ -3,9 +3,9 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 
-bool node_ask_should_stop(void *arg)
+bool node_ask_should_stop(void *ask)
 {
-	const struct node_ask *a = arg;
+	const struct node_ask *a = ask;
 	return deadline_passed(a->by) || http_req_gone(a->req) || node_refuses(a->node);
 }
 
