@@ -50,8 +50,13 @@ def libraries(binaries: list[Path]) -> dict[str, Path]:
     listed = output("ldd", *binaries)
     if missing := re.search(r"(\S+) => not found", listed):
         sys.exit(f"bundle: could not find the library {missing[1]}")
-    glibc = {path.name for path in installed(f"libc6:{output('dpkg', '--print-architecture').strip()}", r"\.so")}
-    return {name: Path(path).resolve() for name, path in re.findall(r"(\S+) => (.*) \(0x", listed) if name not in glibc}
+    architecture = output("dpkg", "--print-architecture").strip()
+    glibc = {path.name for path in installed(f"libc6:{architecture}", r"\.so")}
+    # A newer GCC shadows these with its own builds. Debian's suffice, and have a known source and license.
+    runtimes = {"libgcc_s.so.1": installed(f"libgcc-s1:{architecture}", r"\.so\.1$")[0],
+                "libstdc++.so.6": installed(f"libstdc++6:{architecture}", r"\.so\.6\.[\d.]+$")[0]}
+    found = re.findall(r"(\S+) => (.*) \(0x", listed)
+    return {name: Path(runtimes.get(name, path)).resolve() for name, path in found if name not in glibc}
 
 
 def owners(files: list[Path]) -> set[str]:

@@ -21,7 +21,7 @@ class User:
 
     def __init__(self, home):
         self.home, self.clone = home, home / "Month-end reports: q=1" / ("a-long-name-" * 8)
-        for name in ".python-version", "Makefile", "charts", "crds", "e2e", "engine", "lib", "manifests", "operator", "scaler":
+        for name in ".python-version", "Makefile", "charts", "crds", "e2e", "engine", "lib", "manifests", "operator", "scaler", "tools":
             copy(REPO / name, self.clone / name)
         for name in "build/obj/gcc", "build/third_party":
             copy(REPO / name, self.clone / name)
