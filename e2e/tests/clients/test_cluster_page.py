@@ -12,7 +12,7 @@ from workbench_fixture import Page
 pytestmark = pytest.mark.long("clients")
 FORECAST = {"timeZone": "Europe/Berlin", "workingDays": ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"],
             "closes": [{"firstWorkingDay": 1, "lastWorkingDay": -1, "from": "07:30", "until": "19:00", "replicas": 2}]}
-ENDLESS = "SELECT count(*) FROM d.t, range(100000000000000) WHERE (range + k) % 7 = {}"
+ENDLESS = "SELECT count(*) FROM d.t, range(100000000000000) WHERE (range + k) % 17 = {}"
 OVERFLOWING = ("[document.documentElement, ...document.querySelectorAll('.panels .card')]"
                ".filter((e) => e.scrollHeight > e.clientHeight || e.scrollWidth > e.clientWidth).map((e) => e.textContent.slice(0, 40))")
 

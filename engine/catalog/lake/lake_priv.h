@@ -202,7 +202,7 @@ int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_
 int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
 /* Reads manifests with their Avro rows, and does not cache them. */
 int lake_whole_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
-/* files: [{path, bytes (-1: a manifest list)}…], which do not enter the cache. optional: a missing file is empty. */
+/* files: [{path, bytes (-1: a manifest list)}…], which are read from storage and not cached. optional: a missing file is empty. */
 int lake_read_once(const struct lake_table *t, const json_t *files, bool optional, lake_items *ret);
 int lake_manifest_read(struct str file, bool whole, struct lake_item *to, struct err *err);
 /* Entries of a manifest, as avro_write() takes them. A new one has the table's current partition spec. */
