@@ -167,6 +167,11 @@ static size_t names_in(const json_t *listing)
 	return names;
 }
 
+static struct lake_item *cached_item(struct lake *l, const json_t *job)
+{
+	return json_object_get(job, "once") ? NULL : lake_cache(l, data_text(job, "key"));
+}
+
 static int find_or_make(const struct all *a, struct metastore *m, const json_t *job,
                         struct lake_item **ret)
 {
@@ -174,7 +179,7 @@ static int find_or_make(const struct all *a, struct metastore *m, const json_t *
 	int rc = lake_claim(a->t->lake, key, m);
 	if (rc < 0)
 		return rc;
-	*ret = lake_cache(a->t->lake, key);
+	*ret = cached_item(a->t->lake, job);
 	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0) {
 		const bool cached = !json_object_get(job, "once");
 		if (cached && (*ret)->avro) {
@@ -275,7 +280,7 @@ int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make
 	size_t missing = 0;
 	int64_t largest = 0;
 	DATA_EACH(job, jobs) {
-		struct lake_item *i = lake_cache(t->lake, data_text(job, "key"));
+		struct lake_item *i = cached_item(t->lake, job);
 		vec_push(ret, i);
 		missing += !i;
 		const int64_t bytes = i ? 0 : data_get_int(job, "bytes", 0);

@@ -123,8 +123,8 @@ void lake_link(struct lake *l, int64_t id, int64_t table);
 int lake_explain_denial(struct metastore *m, const json_t *table, int rc);
 
 /* == lake.c ================================================================================================== */
-/* lake_get_all() returns for each job the item cached under its "key", or else builds it with make(), in parallel. A job with "once" is not
- * cached, and a manifest is cached only if there is room. */
+/* lake_get_all() returns for each job the item cached under its "key", or else builds it with make(), in parallel. A job with "once"
+ * bypasses the cache, and a manifest is cached only if there is room. */
 typedef VEC(struct lake_item *) lake_items;
 typedef int (*lake_maker)(struct metastore *m, const json_t *job, struct lake_item *to);
 int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make, lake_items *ret);

@@ -255,23 +255,14 @@ int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items 
 	return lake_get_all(t, jobs, fetch, ret);
 }
 
-/* The job's key differs from that of a cached item, so it reads the file. */
-static json_t *uncached_job_of(const struct lake_table *t, const char *path, int64_t bytes)
-{
-	json_t *job = job_of(t, path, bytes);
-	autofree char *key = xasprintf("whole %s", data_text(job, "key"));
-	json_object_set_new(job, "key", json_string_nocheck(key));
-	json_object_set_new(job, "once", json_true());
-	return job;
-}
-
 int lake_whole_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret)
 {
 	_cleanup_json_ json_t *jobs = json_array();
 	DATA_EACH(one, listed) {
 		const int64_t bytes = data_get_int(one, LIST_BYTES, 0);
-		json_array_append_new(
-			jobs, uncached_job_of(t, data_text(one, LIST_PATH), bytes < 0 ? 0 : bytes));
+		json_t *job = job_of(t, data_text(one, LIST_PATH), bytes < 0 ? 0 : bytes);
+		json_object_set_new(job, "once", json_true());
+		json_array_append_new(jobs, job);
 	}
 	return lake_get_all(t, jobs, fetch, ret);
 }
@@ -280,9 +271,9 @@ int lake_read_once(const struct lake_table *t, const json_t *files, bool optiona
 {
 	_cleanup_json_ json_t *jobs = json_array();
 	DATA_EACH(file, files) {
-		json_t *job =
-			uncached_job_of(t, data_text(file, "path"), data_get_int(file, "bytes", 0));
-		json_object_set_new(job, "optional", json_boolean(optional));
+		json_t *job = job_of(t, data_text(file, "path"), data_get_int(file, "bytes", 0));
+		json_object_update_new(job,
+		                       json_pack("{s:b, s:b}", "once", true, "optional", optional));
 		json_array_append_new(jobs, job);
 	}
 	return lake_get_all(t, jobs, fetch, ret);
