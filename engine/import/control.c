@@ -2,6 +2,10 @@
 #include "engine/import/keys.h"
 
 enum { PROBLEMS_MAX = 50, PREVIEW_ROWS = 10, PREVIEW_BYTES = 200, INTEGER_SUMS_MAX = 20 };
+enum { LISTED_TOTALS_MAX = 20 };
+
+/* A Parquet file is sent unchanged, so no option can omit its rows. */
+#define PARQUET_REMEDY "remove any totals from the file, or specify --totals keep to load every row"
 
 void import_add_problem(struct import *im, const char *option, char *text)
 {
@@ -18,7 +22,7 @@ void import_add_doubt(struct import_input *in, bool decided, const char *remedy,
 	if (decided)
 		(void)buf_addf(&in->remarks, "Note: %s: %s\n", in->name, text);
 	else
-		(void)buf_addf(&in->stops, "%s; %s\n", text, remedy);
+		(void)buf_addf(&in->stops, "%s; %s\n", text, in->parquet ? PARQUET_REMEDY : remedy);
 	free(text);
 }
 
@@ -207,10 +211,51 @@ static int check_file(struct import *im, struct import_input *in, struct err *er
 	return rc;
 }
 
+static void report_parquet_totals(struct import *im, const struct import_input *in)
+{
+	_cleanup_buf_ struct buf rows = BUF_INIT(ERR_MSG_MAX);
+	const size_t n = in->totals.n;
+	for (size_t i = 0; i < MIN(n, LISTED_TOTALS_MAX); i++)
+		(void)buf_addf(&rows, "%s%lld", i ? ", " : "", (long long)in->totals.v[i]);
+	if (n)
+		import_problem(im, NULL,
+		               "%s: %zu row%s like a total of other rows: %s %s%s; " PARQUET_REMEDY,
+		               in->name, n, n == 1 ? " looks" : "s look", n == 1 ? "row" : "rows",
+		               buf_cstr(&rows), n > LISTED_TOTALS_MAX ? " and others" : "");
+	else if (in->mismatch)
+		import_problem(im, NULL, "%s; " PARQUET_REMEDY, in->mismatch);
+	if (in->doubts.len)
+		import_problem(im, NULL,
+		               "%s: some rows seem to restate others, as a total, part, average, "
+		               "ratio or balance: %.*s; " PARQUET_REMEDY,
+		               in->name, PREVIEW_BYTES, buf_cstr(&in->doubts));
+	import_report_stops(im, in);
+}
+
+/* The model of a report needs the columns that the values would have as text, whereas the table gets the file's own types. */
+static int check_parquet(struct import *im, struct import_input *in, struct err *err)
+{
+	_cleanup_(import_schema_free) struct import values = {
+		.job = im->job, .inputs = in, .bytes = in->size, .notes = BUF_INIT(IMPORT_CHUNK)
+	};
+	int rc = IMPORT_MISFIT;
+	for (int pass = 0; pass < 2 && rc == IMPORT_MISFIT; pass++)
+		if ((rc = import_infer_from_values(&values, pass == 0, err)) == 0)
+			rc = check_file(&values, in, err);
+	if (rc == IMPORT_MISFIT)
+		rc = err_set(err, -EIO, "%s: the file changed during the load", in->name);
+	if (rc < 0)
+		return rc == -ECANCELED ? rc
+		                        : err_wrap(err, "could not check for totals (--totals keep "
+		                                        "loads without this check)");
+	report_parquet_totals(im, in);
+	return 0;
+}
+
 int import_find_totals(struct import *im, struct err *err)
 {
 	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++)
-		if (!in->checked && check_file(im, in, err) < 0)
+		if (!in->checked && (in->parquet ? check_parquet : check_file)(im, in, err) < 0)
 			return err->code;
 	return 0;
 }

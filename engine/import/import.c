@@ -94,7 +94,7 @@ static int replace(struct import *im, struct destination *d, struct err *err)
 	return rc;
 }
 
-/* Finds every problem that shows without the server. Totals in a large file are left to the upload, which reads it anyway. */
+/* Finds every problem that shows without the server. Totals in a large text file are left to the upload, which reads it anyway. */
 static int examine(struct import *im, bool sample, struct err *err)
 {
 	if (import_infer(im, sample, err) < 0)
@@ -103,7 +103,8 @@ static int examine(struct import *im, bool sample, struct err *err)
 	const bool stops = im->problems || im->misfits;
 	if (im->sampled && stops)
 		return examine(im, false, err);
-	if (!im->sampled && (stops || im->job->dry_run || im->bytes <= CHECKED_FIRST_BYTES) &&
+	const bool upload_checks = !im->inputs->parquet && im->bytes > CHECKED_FIRST_BYTES;
+	if (!im->sampled && (stops || im->job->dry_run || !upload_checks) &&
 	    import_find_totals(im, err) < 0)
 		return err->code;
 	if (im->found_totals) /* their labels must not decide the types */
@@ -191,7 +192,7 @@ static int widen(struct import *im, struct destination *d, struct err *err)
 	return import_sql(d->job, &im->target, err, "SHOW COLUMNS FROM %s", d->table);
 }
 
-/* Only the server reads the values of a Parquet file. */
+/* Only the server converts the values of a Parquet file. */
 static void report_stored_sums(const struct import *im, const struct destination *d)
 {
 	_cleanup_buf_ struct buf query = BUF_INIT(TEXT_MAX);

@@ -250,6 +250,8 @@ const json_t *import_target(const struct import *im,
 /* The index of the column, which is added if necessary. */
 int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err);
 int import_infer(struct import *im, bool sample, struct err *err);
+/* Infers types from the values of im's only file, which is Parquet, as if they were text. */
+int import_infer_from_values(struct import *im, bool sample, struct err *err);
 void import_add_names(const struct import *im,
                       struct buf *out); /* of the loaded columns, for SQL */
 void import_schema_free(struct import *im);
@@ -308,6 +310,7 @@ struct import_rows {
 	bool in_array, copyable;
 	unsigned copy_pause; /* rows until copy_rows() tries again */
 	struct import_layout layout;
+	struct import_parquet *parquet; /* The reader owns it; it is NULL for text. */
 	int64_t lines, malformed, converted;
 	json_t *samples; /* The SQL conditions that match some of the converted rows, or NULL. */
 	uint64_t header_hash, header_bytes;

@@ -126,7 +126,6 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (o->sheet)
 		return err_set(err, -EINVAL, "--sheet applies only to .xlsx workbooks");
 	in->parquet = is_parquet(in, magic);
-	in->checked |= in->parquet;
 	return in->size ? 0 : err_set(err, -EINVAL, "the file is empty");
 }
 

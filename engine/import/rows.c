@@ -1,5 +1,6 @@
 /* Reads the rows of one CSV or JSON file and maps their fields to columns. */
 #include "engine/common/formats/literal.h"
+#include "engine/import/parquet_rows.h"
 #include "engine/import/warnings.h"
 
 enum {
@@ -503,20 +504,18 @@ static bool is_json(const struct import_input *in)
 	        (literal_accept(&head, '"') || literal_accept(&head, '}')));
 }
 
-int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
-                     struct err *err)
+static int open_text(struct import_rows *r, struct err *err)
 {
-	_cleanup_(import_rows_closep) struct import_rows *r = xcalloc(1, sizeof(*r));
+	struct import *im = r->im;
+	struct import_input *in = r->in;
 	const struct import_options *o = &im->job->options;
-	r->im = im;
-	r->in = in;
 	for (const char *p = o->omit; p && *p; p += strspn(p, ", ")) {
 		vec_push(&r->omit, strtoll(p, NULL, 10));
 		p += strcspn(p, ", ");
 	}
 	import_sort_lines(&r->omit);
 	if (import_input_rewind(in, o->encoding, err) < 0)
-		return err_wrap(err, "%s", in->name);
+		return err->code;
 	r->scratch.max = r->text.max = in->window.max + 1;
 	in->json = !o->separator && !in->workbook && is_json(in);
 	in->unit = r->in->json ? "object" : in->workbook ? "row" : "line";
@@ -526,7 +525,16 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	if (r->in->json &&
 	    (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
 		import_note(im, "Warning: CSV options are ignored for %s\n", in->name);
-	int rc = r->in->json ? 0 : open_csv(r, err);
+	return r->in->json ? 0 : open_csv(r, err);
+}
+
+int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
+                     struct err *err)
+{
+	_cleanup_(import_rows_closep) struct import_rows *r = xcalloc(1, sizeof(*r));
+	r->im = im;
+	r->in = in;
+	const int rc = in->parquet ? import_parquet_open(r, err) : open_text(r, err);
 	if (rc == 0)
 		*ret = TAKE_PTR(r);
 	return rc < 0 ? err_wrap(err, "%s", in->name) : rc;
@@ -534,7 +542,9 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 
 int import_rows_next(struct import_rows *r, struct err *err)
 {
-	int rc = r->in->json ? next_json(r, err) : next_csv(r, err);
+	int rc = r->parquet    ? import_parquet_next(r, err)
+	         : r->in->json ? next_json(r, err)
+	                       : next_csv(r, err);
 	while (rc == 0 && r->in->json &&
 	       (omits(r) || skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false)))
 		rc = next_json(r, err);
@@ -547,6 +557,8 @@ int import_rows_next(struct import_rows *r, struct err *err)
 void import_rows_close(struct import_rows *r)
 {
 	import_input_release(r->in);
+	if (r->parquet)
+		import_parquet_close(r->parquet);
 	if (r->report) {
 		import_warnings_free(r->warnings);
 		import_model_free(r->report);

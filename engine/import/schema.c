@@ -353,10 +353,15 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 	const struct import_options *o = &im->job->options;
 	bool text_dates = false;
 	if (o->encoding || o->strings || o->separator || o->excluded & READ_NUMBER || o->has_skip ||
-	    o->has_header || o->unquoted || o->totals || o->backslash || o->ragged || o->types ||
-	    o->omit)
+	    o->has_header || o->unquoted || o->backslash || o->ragged || o->types)
 		return err_set(err, -EINVAL, "%s: format options do not apply to Parquet",
 		               in->name);
+	if (o->omit || in->skips_totals)
+		return err_set(
+			err, -EINVAL,
+			"%s: cannot omit rows of a Parquet file; remove them from the file, or "
+			"export it as CSV",
+			in->name);
 	if (parquet_footer_read(in->fd, in->size, &footer, err) < 0 ||
 	    parquet_fields(buf_str(&footer), &fields, err) < 0)
 		return err_wrap(err, "%s", in->name);
@@ -506,6 +511,18 @@ int import_infer(struct import *im, bool sample, struct err *err)
 		return import_infer(im, false, err);
 	note_quoting(im);
 	return rc < 0 ? rc : check_names(im, err);
+}
+
+int import_infer_from_values(struct import *im, bool sample, struct err *err)
+{
+	struct err ambiguity; /* The column takes one of its readings. */
+	import_schema_free(im);
+	if (scan(im, im->inputs, sample, &(char){ 0 }, err) < 0)
+		return err->code;
+	im->decided = true;
+	for (size_t i = 0; i < im->columns.n; i++)
+		(void)import_column_decide(&im->columns.v[i], READ_POINT, &ambiguity);
+	return 0;
 }
 
 void import_schema_free(struct import *im)

@@ -114,7 +114,7 @@ static void add_century(const char *text, struct buf *out)
 	               text);
 }
 
-/* Only the server sees the strings of a Parquet file, and it reads the year first. Load expressions move the year there. */
+/* Only the server converts the strings of a Parquet file, and it reads the year first. Load expressions move the year there. */
 static void add_date_expressions(const struct import *im, struct buf *out)
 {
 	const unsigned orders = READ_DATE & ~im->job->options.excluded;

@@ -222,6 +222,8 @@ static bool first_column_is_sparse(const struct report *r)
 
 static void doubt_empty(struct import_input *in, const struct import_column *c, const char *rows)
 {
+	if (in->parquet) /* Its NULLs are explicit, unlike the blank cells of a report. */
+		return;
 	import_doubt(in, in->accepted & IMPORT_ACCEPT_EMPTY,
 	             "if a value also applies to the rows below it, fill it down in the file, or "
 	             "else specify --accept empty",

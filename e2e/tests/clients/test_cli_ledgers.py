@@ -6,6 +6,7 @@ import random
 import re
 from decimal import Decimal
 
+import duckdb
 import pytest
 from cli_fixture import roost
 from engine_fixture import BUILD, Engine
@@ -178,3 +179,37 @@ def test_one_run_reports_all_problems(engine):
     load(engine, later, *output.partition("run it again with")[2].split(), table="d.monthly")
     load(engine, "project\nz\n", "--accept", "missing-columns", table="d.monthly")
     assert engine.sql("SELECT count(*), count(centre), sum(net) FROM d.monthly") == ((4, 3, Decimal("931.25")),)
+
+
+def parquet(tmp_path, query):
+    duckdb.execute(f"COPY ({query}) TO '{tmp_path}/a.parquet' (ROW_GROUP_SIZE 4096)")
+    return (tmp_path / "a.parquet").read_bytes()
+
+
+@pytest.mark.parametrize("kind", ["DECIMAL(9, 2)", "DECIMAL(38, 2)", "DOUBLE"])
+@pytest.mark.parametrize("n", [5, 9000])
+def test_a_parquet_file_stops_at_its_total(engine, tmp_path, kind, n):
+    lines = (f"SELECT i, 'Vendor ' || i % 97 account, DATE '2026-01-01' + (i % 28)::INT AS day, [i] tags, "
+             f"(i * 7919 % 100003 / 100 - 200)::{kind} amount FROM range(1, {n} + 1) t(i)")
+    table = next(NAMES)
+    content = parquet(tmp_path, f"WITH l AS ({lines}) FROM l UNION ALL SELECT NULL, 'Total', NULL, NULL, sum(amount) FROM l ORDER BY 1")
+    output = load(engine, content, table=table, status=1)
+    assert f"1 row looks like a total of other rows: row {n + 1}; remove" in output
+    assert "cannot omit rows" in load(engine, content, "--totals", "skip", table=table, status=1)
+    load(engine, parquet(tmp_path, lines), table=table)
+    assert engine.sql(f"SELECT count(*) FROM {table}") == ((n,),)
+    load(engine, content, "--totals", "keep", table=table)
+    assert engine.sql(f"SELECT count(*) FROM {table}") == ((2 * n + 1,),)
+
+
+@pytest.mark.parametrize(("rows", "message"), [
+    ("('Rent', 900.00), ('Power', 135.50), ('Total premises', 1035.50), ('Flights', 410.00), ('Hotels', 288.20), ('Total travel', 698.20)",
+     "rows 3, 6;"),
+    ("('Rent', 900.00), ('Power', 135.50), ('Water', 17.25), ('Total', 2000.00)", "row 4"),
+    ("('Rent', 900.00), ('Total Energies', 135.50), (NULL, 17.25), ('', NULL), ('Hotels', 288.20)", None)])
+def test_a_parquet_file_stops_where_its_csv_does(engine, tmp_path, rows, message):
+    query = f"FROM (VALUES {rows}) v(account, amount)"
+    duckdb.execute(f"COPY ({query}) TO '{tmp_path}/a.csv'")
+    load(engine, (tmp_path / "a.csv").read_bytes(), "--dry-run", status=int(bool(message)))
+    output = load(engine, parquet(tmp_path, query), "--dry-run", status=int(bool(message)))
+    assert not message or (message in output and "--totals keep" in output and "--omit" not in output)
