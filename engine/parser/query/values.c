@@ -3,6 +3,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/date_literal.h"
 #include "engine/parser/ast/packed.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/query/parse_priv.h"
@@ -181,12 +182,33 @@ static json_t *text_of(const struct slot *slot)
 	return json_object_get(json_object_get(slot->constant, "literal"), "text");
 }
 
-static bool add_cell(struct column *c, json_t *cell, struct split *s)
+static bool has_invalid_date(const struct split *s)
+{
+	for (size_t i = 0; i < s->slots.n; i++)
+		if (ast_invalid_date(s->slots.v[i].constant))
+			return true;
+	return false;
+}
+
+/* The binder rejects a comparison with an invalid date, but reads only templates. So the first such cell of a shape gets another
+ * shape, in which its literals stay constants. */
+static void set_invalid_date_apart(const struct column *c, struct split *s)
+{
+	if (!has_invalid_date(s))
+		return;
+	autofree char *apart = xasprintf("%s!", buf_cstr(&s->shape));
+	if (!map_get(c->templates, apart))
+		(void)buf_addc(&s->shape, '!');
+}
+
+static bool add_cell(const struct qp *p, struct column *c, json_t *cell, struct split *s)
 {
 	buf_reset(&s->shape);
 	s->slots.n = 0;
 	s->meets = true;
 	split(s, cell, true);
+	if (!p->options->defaults) /* A write checks each conversion when it runs. */
+		set_invalid_date_apart(c, s);
 	struct cell_template *t = map_get(c->templates, buf_cstr(&s->shape));
 	if (s->aggregates || s->shape.overflow || (!t && map_count(c->templates) == TEMPLATES_MAX))
 		return false;
@@ -288,7 +310,7 @@ static json_t *pack(struct qp *p)
 			         ((struct column){ map_new(template_free), BUF_INIT(INT32_MAX) }));
 		good = !p->rc && columns.n && json_array_size(cells) == columns.n;
 		for (size_t i = 0; good && i < columns.n; i++)
-			good = add_cell(&columns.v[i], json_array_get(cells, i), &s);
+			good = add_cell(p, &columns.v[i], json_array_get(cells, i), &s);
 	} while (good && has_next_row(p));
 	json_t *query = good ? packed_list(columns.v, columns.n) : NULL;
 	for (size_t i = 0; i < columns.n; i++) {

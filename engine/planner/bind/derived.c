@@ -50,6 +50,15 @@ static void add_outputs(const json_t *query, size_t at, json_t *values)
 		add_outputs(part, at, values);
 }
 
+/* A packed VALUES list has become a SELECT, whose item chooses among the templates of a column (typed_values.c). */
+static void add_templates(json_t *item, json_t *values)
+{
+	DATA_EACH(check, json_object_get(item, "case_checks"))
+		(void)json_array_append(values, json_object_get(check, "then_expr"));
+	(void)json_array_append(values,
+	                        ast_is(item, "CASE") ? json_object_get(item, "else_expr") : item);
+}
+
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values)
 {
 	const bool is_of_values = str_starts(str_of(column), "col");
@@ -61,6 +70,8 @@ void bind_derived_values(json_t *tree, const char *alias, const char *column, js
 		add_outputs(bind_derived_query(tree, alias), at, values);
 		return;
 	}
-	DATA_EACH(row, json_object_get(find(tree, "alias", alias), "values"))
+	const json_t *list = find(tree, "alias", alias);
+	DATA_EACH(row, json_object_get(list, "values"))
 		(void)json_array_append(values, json_array_get(row, at));
+	add_templates(json_array_get(data_get(list, "subquery.node.select_list"), at), values);
 }

@@ -8,5 +8,5 @@ json_t *bind_derived_query(json_t *tree, const char *alias);
 /* Returns the select item that defines its column, or NULL, as for a set operation. */
 json_t *bind_derived_item(json_t *tree, const char *alias, const char *column);
 /* Appends the expressions from which its column takes its values: a select item, one for each part of a UNION, or one for each row of
- * VALUES. */
+ * VALUES or, if that is packed, for each template. */
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values);

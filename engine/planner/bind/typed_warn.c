@@ -9,6 +9,7 @@
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/date_literal.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/translate/macro.h"
@@ -82,12 +83,6 @@ static bool add_sample(const json_t *e, int64_t micros, struct buf *out)
 	return known;
 }
 
-static bool starts_with_year(const char *text)
-{
-	const size_t digits = strspn(text, "0123456789");
-	return digits == strlen("yyyy") || digits == strlen("yyyymmdd");
-}
-
 /* Filters often have date_format(now(), '%Y-%m-01') or concat(year(now()), '-01-01'), which give a date on any day. */
 bool bind_typed_formats_date(const json_t *e)
 {
@@ -97,7 +92,7 @@ bool bind_typed_formats_date(const json_t *e)
 		_cleanup_buf_ struct buf text = BUF_INIT(QUOTED_MAX);
 		int64_t micros = 0;
 		(void)types_time_of(str_of(samples[i]), &micros);
-		if (!add_sample(e, micros, &text) || !starts_with_year(buf_cstr(&text)) ||
+		if (!add_sample(e, micros, &text) || !ast_starts_with_year(buf_cstr(&text)) ||
 		    !types_time_of(buf_str(&text), &micros))
 			return false;
 	}
@@ -136,39 +131,33 @@ static bool is_full_date(const char *number)
 	       types_time_of_number((int64_t)real, &(int64_t){ 0 });
 }
 
+/* Appends the expressions that e reads directly, if it is a scalar subquery or a column of a derived table or CTE. Returns whether that
+ * took a search of the statement. */
+static bool add_definitions(const struct typed *t, const json_t *e, json_t *all)
+{
+	const char *relation = NULL, *column = NULL;
+	if (data_is(e, "subquery_type", "SCALAR"))
+		(void)json_array_append(all, data_get(e, "subquery.node.select_list.0"));
+	if (!ast_column(e, &relation, &column) || plan_query_find(t->q, relation))
+		return false;
+	bind_derived_values(t->q->node, relation, column, all);
+	return true;
+}
+
 /* Reports keep their periods in a CTE: WITH p AS (SELECT '2026-02-31' AS last_day). Returns a new array of e, and of the expressions
  * that it reads through scalar subqueries, derived tables and CTEs. */
 static json_t *definitions_of(const struct typed *t, json_t *e)
 {
 	json_t *all = json_pack("[O]", e);
-	for (size_t i = 0, searches = 0; i < json_array_size(all) && searches < SOURCES_MAX; i++) {
-		const char *relation = NULL, *column = NULL;
-		const json_t *one = json_array_get(all, i);
-		if (data_is(one, "subquery_type", "SCALAR")) {
-			(void)json_array_append(all, data_get(one, "subquery.node.select_list.0"));
-		} else if (ast_column(one, &relation, &column) &&
-		           !plan_query_find(t->q, relation)) {
-			bind_derived_values(t->q->node, relation, column, all);
-			searches++;
-		}
-	}
+	for (size_t i = 0, searches = 0; i < json_array_size(all) && searches < SOURCES_MAX; i++)
+		searches += add_definitions(t, json_array_get(all, i), all);
 	return all;
-}
-
-/* Returns the text of a literal that is meant as a date, unlike 'ALL' or '0'; else NULL. */
-static const char *date_literal(const json_t *e)
-{
-	const char *text = plan_constant(e, "STRING");
-	size_t digits = 0;
-	for (const char *at = text; at && *at; at++)
-		digits += *at >= '0' && *at <= '9';
-	return text && (starts_with_year(text) || digits >= strlen("yymmdd")) ? text : NULL;
 }
 
 static int stop_at_date_literal(void *ret, json_t *node, struct err *err)
 {
 	(void)err;
-	*(const char **)ret = date_literal(node);
+	*(const char **)ret = ast_date_literal(node);
 	return -(*(const char **)ret != NULL);
 }
 
@@ -216,8 +205,8 @@ static const char *invalid_date(struct typed *t, json_t *e, bool is_text)
 	_cleanup_json_ json_t *values = searches ? definitions_of(t, e) : json_pack("[O]", e);
 	DATA_EACH(value, values) {
 		const char *text =
-			is_text ? date_literal(value) : unparsed_date(t, value, value == e);
-		if (text && !(is_text && types_time_of(str_of(text), &(int64_t){ 0 })))
+			is_text ? ast_invalid_date(value) : unparsed_date(t, value, value == e);
+		if (text)
 			return text;
 	}
 	return NULL;
@@ -300,13 +289,31 @@ static int pin_parameter(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
+/* Returns a copy of the constant that a column or a scalar subquery has in every row, or NULL. */
+static json_t *only_value(void *typed, json_t *node)
+{
+	json_t *e = node;
+	for (size_t i = 0; i < SOURCES_MAX; i++) {
+		_cleanup_json_ json_t *definitions = json_array();
+		(void)add_definitions(typed, e, definitions);
+		if (json_array_size(definitions) != 1)
+			break;
+		e = json_array_get(definitions, 0);
+	}
+	if (e == node || !is_computable(typed, e))
+		return NULL;
+	(void)ast_walk(e, pin_parameter, NULL, NULL);
+	return bind_without_checks(e);
+}
+
 /* Returns whether the bound condition is constant and `test` holds for it. The test is a macro's text. */
 static bool is_decided(struct typed *t, json_t *condition, const char *test)
 {
-	if (!is_computable(t, condition))
+	_cleanup_json_ json_t *truth = ast_new_cast(bind_without_checks(condition), "BOOLEAN");
+	ast_replace(truth, only_value, t);
+	if (!is_computable(t, truth))
 		return false;
-	json_t *truth = ast_new_cast(bind_without_checks(condition), "BOOLEAN");
-	_cleanup_json_ json_t *tested = sql_macro(test, json_pack("[o]", truth));
+	_cleanup_json_ json_t *tested = sql_macro(test, json_pack("[O]", truth));
 	autofree char *value = t->catalog->compute(t->catalog->files_arg, tested);
 	if (!str_eqs(str_of(value), "true"))
 		return false;
