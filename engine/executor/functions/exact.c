@@ -1,9 +1,12 @@
 /* Decimal arithmetic whose result type the planner dictates (parser/ast/exact.h): roost_exact_NAME(a, b, precision, scale).
  *
  * An operand is an integer or a decimal of any precision. A batch is computed in 128 bits, and only the rows that do not fit
- * there take the arithmetic of decimal256.h. So no intermediate value overflows: a row fails only if its result does not fit. */
+ * there take the arithmetic of decimal256.h. So no intermediate value overflows: a row fails only if its result does not fit.
+ * `fit` and `round` also cast a DOUBLE to their result type. */
+#include "engine/common/types/names.h"
 #include "engine/executor/functions/exact_batch.h"
 #include "engine/executor/functions/operand.h"
+#include "engine/executor/functions/real_decimal.h"
 #include "engine/executor/functions/values.h"
 #include "engine/executor/types/named.h"
 #include "lib/base/mem.h"
@@ -36,6 +39,7 @@ struct call {
 	struct kernel kernel;
 	struct types_type type;
 	struct layout in[2], out;
+	bool casts_real;
 };
 
 /* == binding ================================================================================================= */
@@ -82,13 +86,18 @@ static bool read_call(duckdb_v2_function_bind_info_handle info, struct call *ret
 		  scale = by_name ? ret->kernel.scale : constant_at(info, 3);
 	if (by_name)
 		ret->kernel.overflow = more ? FAILS : IS_NULL;
+	const bool may_cast = ret->kernel.op == DUCK_EXACT_ROUND &&
+	                      ret->kernel.how == TYPES_HALF_UP &&
+	                      ret->kernel.overflow != SATURATES && precision <= TYPES_DECIMAL_MAX;
 	bool valid = scale >= 0 && scale <= precision && precision <= TYPES_BIG_SCALE;
 	for (idx_t i = 0; valid && i < ARRAY_LEN(ret->in); i++) {
 		_cleanup_(duckdb_v2_logical_type_destroy) duckdb_v2_logical_type_handle type = NULL;
 		char name[TYPE_TEXT] = "";
 		valid = !duckdb_v2_function_bind_get_arg_type(info, i, &type, NULL) &&
-		        !duckdb_v2_logical_type_to_text(type, name, sizeof(name), &unused, NULL) &&
-		        layout_of(name, &ret->in[i]);
+		        !duckdb_v2_logical_type_to_text(type, name, sizeof(name), &unused, NULL);
+		const bool is_real = i == 0 && may_cast && types_kind_of(name) == TYPES_DOUBLE;
+		ret->casts_real |= is_real;
+		valid = valid && layout_of(is_real ? "BIGINT" : name, &ret->in[i]);
 	}
 	ret->type = (precision > TYPES_DECIMAL_MAX ? types_decimal256 : types_decimal)(precision,
 	                                                                               scale);
@@ -301,6 +310,20 @@ static bool compute_big(const struct call *c, struct types_big *a, const struct 
 	return types_big_compute("+-*/%"[c->kernel.op], a, b, scale);
 }
 
+static bool fail_on_overflow(const struct run *r)
+{
+	const struct call *c = r->call;
+	autofree char *text =
+		c->out.bytes
+			? xasprintf("A result overflows: it is out of range for DECIMAL(%d,%d); "
+	                            "CAST an operand to a larger precision or a smaller scale",
+	                            c->type.precision, c->type.scale)
+			: xasprintf("DECIMAL value is out of range: an intermediate result exceeds "
+	                            "%d digits",
+	                            TYPES_BIG_DIGITS);
+	return fail(r->error, DUCKDB_V2_ERROR_INPUT_OUT_OF_RANGE, text);
+}
+
 /* False: the query fails. */
 static bool compute_row(struct run *r, idx_t row)
 {
@@ -321,15 +344,7 @@ static bool compute_row(struct run *r, idx_t row)
 		      (a.negative ? -1 : 1) * duck_exact_power(TYPES_DECIMAL_MAX));
 		return true;
 	}
-	autofree char *text =
-		c->out.bytes
-			? xasprintf("A result overflows: it is out of range for DECIMAL(%d,%d); "
-	                            "CAST an operand to a larger precision or a smaller scale",
-	                            c->type.precision, c->type.scale)
-			: xasprintf("DECIMAL value is out of range: an intermediate result exceeds "
-	                            "%d digits",
-	                            TYPES_BIG_DIGITS);
-	return fail(r->error, DUCKDB_V2_ERROR_INPUT_OUT_OF_RANGE, text);
+	return fail_on_overflow(r);
 }
 
 static bool write_keys(struct run *r, idx_t first, idx_t n, const __int128 *values)
@@ -361,6 +376,23 @@ static bool write_batch(struct run *r, idx_t first, idx_t n, const __int128 *val
 			return false;
 	}
 	return true;
+}
+
+static void cast_reals(struct run *r, idx_t rows)
+{
+	const struct call *c = r->call;
+	const double *values = r->in[0].view.data, power = (double)duck_exact_power(c->type.scale);
+	const __int128 limit = duck_exact_power(c->type.precision);
+	for (idx_t i = 0; i < rows; i++) {
+		if (!duck_is_valid(&r->out, i))
+			continue;
+		const __int128 units = duck_real_units(values[duck_operand_position(&r->in[0], i)],
+		                                       c->type.scale, power);
+		if (units > -limit && units < limit)
+			store(r->out.data, c->out.bytes, i, units);
+		else if (c->kernel.overflow == IS_NULL ? !store_null(r, i) : !fail_on_overflow(r))
+			return;
+	}
 }
 
 static bool open_operand(struct run *r, duckdb_v2_scalar_function_exec_info_handle info, idx_t side,
@@ -400,6 +432,10 @@ static void execute(duckdb_v2_scalar_function_exec_info_handle info,
 	r.out = duck_vector_of(c->out.bytes ? r.result
 	                                    : duckdb_struct_vector_get_child(r.result, 0));
 	r.out.valid = duckdb_vector_get_validity(r.result);
+	if (c->casts_real) {
+		cast_reals(&r, rows);
+		return;
+	}
 	const struct duck_exact_step step = { c->kernel.op,   c->kernel.how, c->in[0].scale,
 		                              c->in[1].scale, c->type.scale, r.in[1].is_constant };
 	__int128 a[BATCH_ROWS], b[BATCH_ROWS];

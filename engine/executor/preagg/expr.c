@@ -180,7 +180,8 @@ static bool init_real_cast(struct preagg_step *step, const struct preagg_step *f
 	if (decimal && !set_power(step, (int)step->type.scale))
 		return false;
 	const double bound = from->real_bound * (decimal ? (double)step->value : 1);
-	step->bound = bound < 0x1p62 ? (int64_t)bound + 1 : INT64_MAX;
+	/* The printed number of real_decimal.h can exceed the product in its last bits. */
+	step->bound = bound < 0x1p62 ? (int64_t)bound + ((int64_t)bound >> 50) + 1 : INT64_MAX;
 	step->is_checked |= decimal; /* Parquet's statistics do not rule out NaN */
 	return from->type.id == XCHG_FLOAT ? step->type.id == XCHG_DOUBLE : step->type.digits != 0;
 }

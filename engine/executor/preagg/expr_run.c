@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "engine/common/types/divisor.h"
+#include "engine/executor/functions/real_decimal.h"
 #include "engine/executor/functions/rounding.h"
 #include "engine/executor/preagg/expr_priv.h"
 #include "engine/executor/scan/condition.h"
@@ -127,7 +128,8 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
 	if (from->id == XCHG_FLOAT)
 		EACH(stored(widened(a[i])));
 	else if (from->id == XCHG_DOUBLE && step->type.id == XCHG_DECIMAL)
-		EACH(llround(preagg_real(a[i]) * (double)power));
+		EACH((int64_t)duck_real_units(preagg_real(a[i]), (int)step->type.scale,
+		                              (double)power));
 	else if (from->id == XCHG_DOUBLE) /* the value of a NULL may be out of range */
 		EACH(llrint(preagg_real(a[i])));
 	else if (step->type.id == XCHG_DOUBLE)

@@ -12,6 +12,7 @@
 #include "engine/parser/ast/exact.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/json_call.h"
+#include "engine/parser/ast/real_cast.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -114,6 +115,18 @@ static bool lacks_zero(struct types_type from, struct types_type to)
 	       from.precision == from.scale;
 }
 
+/* Marks the casts that a kernel replaces. */
+static json_t *tried_cast(json_t *e, struct types_type from, struct types_type to)
+{
+	json_t *cast = cast_to(e, to, true);
+	const bool drops_places = from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL &&
+	                          from.precision > 18 && from.scale > to.scale;
+	if (drops_places || ast_is_long_real_cast(from, to))
+		json_object_set_new(cast, drops_places ? PLAN_DROPS_PLACES : AST_LONG_REAL_CAST,
+		                    json_pack("[i,i]", to.precision, to.scale));
+	return cast;
+}
+
 static json_t *converted(json_t *e, struct types_type from, struct types_type to)
 {
 	const struct types_type whole = types_of(TYPES_BIGINT);
@@ -140,12 +153,7 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 	case TYPES_WIDER:
 		return cast_to(e, to, false);
 	case TYPES_TRY:
-		fresh = cast_to(e, to, true);
-		if (from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.precision > 18 &&
-		    from.scale > to.scale)
-			json_object_set_new(fresh, PLAN_DROPS_PLACES,
-			                    json_pack("[i,i]", to.precision, to.scale));
-		return fresh;
+		return tried_cast(e, from, to);
 	case TYPES_CUT:
 		if (to.kind == TYPES_LARGEINT && from.kind != TYPES_DECIMAL)
 			return cast_to(ast_new_call1("roost_large", e), to, false);

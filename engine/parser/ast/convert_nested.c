@@ -8,6 +8,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/json_call.h"
+#include "engine/parser/ast/real_cast.h"
 #include "lib/data/json.h"
 
 #define ITEM "__part"
@@ -21,7 +22,8 @@ static bool needs_help(const char *from, const char *to)
 		enum types_way way = types_cast(a, b);
 		return types_is_text(a) || types_is_text(b) || a.kind == TYPES_TIME ||
 		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN ||
-		       a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
+		       a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256 ||
+		       ast_is_long_real_cast(a, b);
 	}
 	_cleanup_types_parts_ struct types_parts x = types_split(from, NULL),
 						 y = types_split(to, NULL);

@@ -4,6 +4,7 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/exact.h"
+#include "engine/parser/ast/real_cast.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/query/correlated.h"
 #include "engine/planner/query/exact_json.h"
@@ -83,6 +84,17 @@ static json_t *fit_kernel(const json_t *cast)
 		return NULL;
 	return ast_new_function("roost_exact_fit",
 	                        json_pack("[O,o,o,o]", value, ast_new_int(scale),
+	                                  ast_new_int(precision), ast_new_int(scale)));
+}
+
+static json_t *real_kernel(const json_t *cast)
+{
+	const int64_t precision = data_get_int(cast, AST_LONG_REAL_CAST ".0", 0),
+		      scale = data_get_int(cast, AST_LONG_REAL_CAST ".1", 0);
+	json_t *value = ast_new_cast(json_incref(json_object_get(cast, "child")), "DOUBLE");
+	return ast_new_function(data_get_bool(cast, "try_cast", false) ? "roost_exact_fit"
+	                                                               : "roost_exact_round",
+	                        json_pack("[o,o,o,o]", value, ast_new_int(scale),
 	                                  ast_new_int(precision), ast_new_int(scale)));
 }
 
@@ -209,6 +221,8 @@ static json_t *implementation(json_t *node, int level)
 		return range_kernel(node, filter);
 	if (json_object_get(node, PLAN_DROPS_PLACES))
 		return fit_kernel(node);
+	if (json_object_get(node, AST_LONG_REAL_CAST))
+		return level >= META_LEVEL_21 ? real_kernel(node) : NULL;
 	if (json_object_get(node, PLAN_SUMMED_PLACES))
 		return summand_kernel(node);
 	if (ast_is(node, "CAST"))

@@ -8,6 +8,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/real_cast.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/query/prune/date_parse.h"
 #include "lib/base/str.h"
@@ -105,6 +106,7 @@ static int use_stored_name(void *arg, json_t *node, struct err *err)
 	(void)arg;
 	(void)err;
 	(void)json_object_del(node, PLAN_OF_INTEGERS);
+	(void)json_object_del(node, AST_LONG_REAL_CAST);
 	use_stored_field(node);
 	if (data_is(node, "function_name", "roost_try_time"))
 		return json_object_set_new(node, "function_name", json_string("roost_time"));
