@@ -47,7 +47,7 @@ EVERY_CN = "SET query_goal = 'fast'"  # A table of over 1 GiB needs no such sett
 
 def statement(parts: int, number: int) -> str:
     """A checksum of each account over so many parts of the ledger. The number defeats all caches."""
-    return f"SELECT account, max(md5(repeat(concat(id, '-{number:07}'), 20))) FROM ledger.lines WHERE part < {parts} GROUP BY 1"
+    return f"SELECT account, max(md5(repeat(concat(id, '-{number:07}'), 40))) FROM ledger.lines WHERE part < {parts} GROUP BY 1"
 
 
 class Cost(NamedTuple):
@@ -127,10 +127,15 @@ class Analysts(Arm):
                 one["reason"] = scaler.document()["reason"]
         return one
 
-    def shadow(self, start: float, seconds: float) -> dict[str, Any]:
+    def shadow(self, start: float, seconds: float) -> dict[str, Any] | None:
+        """Returns None if the evaluation fails, as it does when the FE is often slow. The run's own figures still hold."""
         pool = {"namespace": self.namespace, "name": "analysts", "fe": f"{self.quick.fe}:8030", "minReplicas": 1, "maxReplicas": MOST,
                 "waitTarget": WAIT_TARGET // SPEED, "scaleInWindow": WINDOW // SPEED}
-        return evaluate(json.dumps({"clusters": [pool]}), f"--speed={SPEED}", f"--boot={start}", f"--hours={seconds / 3600}", "--shadow")
+        flags = f"--speed={SPEED}", f"--boot={start}", f"--hours={seconds / 3600}", "--shadow"
+        try:
+            return evaluate(json.dumps({"clusters": [pool]}), *flags)
+        except subprocess.CalledProcessError:
+            return None
 
     def serve(self, seed: int, cost: Cost, start: float, seconds: float) -> dict[str, Any]:
         """Samples once a second until `seconds`, after which no report starts."""
@@ -213,7 +218,9 @@ def from_log(arm: dict[str, Any], start: float) -> dict[str, Any]:
 
 
 def evaluations(measured: dict[str, Any]) -> Iterator[str]:
-    def ratio(found: dict[str, Any], speed: int, hours: float) -> str:
+    def ratio(found: dict[str, Any] | None, speed: int, hours: float) -> str:
+        if found is None:
+            return "failed"
         return " to ".join(sorted({f"{one['pod_hours'] * speed / hours:.2f}" for one in found["roost"].values()}))
     yield from ("", "The [evaluation's](../evaluation.md) estimate of Roost's node hours, relative to the measured ones:")
     yield from header("Run", "Cluster that it read", "Its mean work, CNs", "From the audit log", "Shadow mode")
@@ -294,6 +301,7 @@ def main() -> None:
     args = parser.parse_args()
     if not SCALER.exists():
         sys.exit("The simulator is missing. Run make first.")
+    args.out.parent.mkdir(parents=True, exist_ok=True)
     with kubernetes(args.images) as cluster:
         for measured in measure(cluster, args.targets, args.minutes):
             args.out.with_suffix(".json").write_text(json.dumps(measured))
