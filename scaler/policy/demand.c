@@ -353,9 +353,8 @@ struct demand policy_demand(const struct source_limits *l, const struct source_s
 		s->cleared_ms = d.relieved ? now : s->cleared_ms;
 	}
 	measure_load(l, snap, s, now, &d);
-	if (d.for_contention) {
-		d.order = at_least(d.order, d.for_contention);
+	d.order = at_least(d.order, d.for_contention);
+	if (d.for_contention || s->pileup.order_ms)
 		s->called_ms = now;
-	}
 	return d;
 }

@@ -102,6 +102,11 @@ static const struct data_field state_rows[] = {
 	{ "work_micro", DATA_INT, offsetof(struct policy_state, work_micro), false },
 	{ "doubt_micro", DATA_INT, offsetof(struct policy_state, doubt_micro), false },
 	{ "above_ms", DATA_INT, offsetof(struct policy_state, above_ms), false },
+	{ "pileup_since_ms", DATA_INT, offsetof(struct policy_state, pileup.since_ms), false },
+	{ "pileup_finished", DATA_INT, offsetof(struct policy_state, pileup.finished), false },
+	{ "pileup_arrivals", DATA_INT, offsetof(struct policy_state, pileup.arrivals), false },
+	{ "pileup_order_ms", DATA_INT, offsetof(struct policy_state, pileup.order_ms), false },
+	{ "pileup_backlog", DATA_INT, offsetof(struct policy_state, pileup.backlog), false },
 	{ "sees_work", DATA_BOOL, offsetof(struct policy_state, sees_work), false },
 };
 

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <unistd.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -50,6 +51,40 @@ static void write_run(struct buf *out)
 		assert_int_equal(policy_log_write("ns/c/cn", &limits, &s, now, &before, &made, out),
 		                 0);
 	}
+}
+
+static void a_pileup_replays_to_the_same_bytes(void **state)
+{
+	(void)state;
+	const struct source_limits limits = {
+		.max = 20, .wait_target_s = 5, .scale_in_window_ms = 300000, .replicas = -1
+	};
+	struct policy_state after = { 0 };
+	for (int64_t second = 1; second <= 200; second++) {
+		_cleanup_buf_ struct buf line = BUF_INIT(POLICY_LOG_LINE_MAX),
+					 again = BUF_INIT(POLICY_LOG_LINE_MAX);
+		const int64_t queries = MIN(second / 2, 16), nodes = second < 60 ? 1 : 5;
+		struct source_snapshot s = { .epoch = 1,
+			                     .running = queries,
+			                     .slots_asked = queries,
+			                     .tasks = queries,
+			                     .arrivals = 1000 + queries,
+			                     .service_p50_s = 0.1,
+			                     .nodes = nodes,
+			                     .slots = 16 * nodes,
+			                     .slots_of_a_node = 16 };
+		source_add_work(&s, 16000, 16000, true, false);
+		const struct policy_state before = after;
+		struct policy_decision made;
+		policy_step(&limits, &s, 1000 * second, &after, &made);
+		assert_int_equal(policy_log_write("ns/c/cn", &limits, &s, 1000 * second, &before,
+		                                  &made, &line),
+		                 0);
+		assert_int_equal(policy_log_again((struct str){ line.p, line.len }, &again, NULL),
+		                 0);
+		assert_string_equal(buf_cstr(&again), buf_cstr(&line));
+	}
+	assert_int_equal(after.desired, 5);
 }
 
 static void replays_to_the_same_bytes(void **state)
@@ -127,6 +162,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(replays_to_the_same_bytes),
+		cmocka_unit_test(a_pileup_replays_to_the_same_bytes),
 		cmocka_unit_test(bad_lines_are_refused),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -97,6 +97,7 @@ static void begin(const struct source_limits *l, const struct source_snapshot *s
 	s->waiting_milli = -1;
 	s->overload_ms = 0;
 	s->above_ms = 0;
+	s->pileup = (struct policy_pileup){ 0 };
 	remember(l, s, now, s->desired);
 }
 

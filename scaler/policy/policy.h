@@ -60,11 +60,14 @@ enum {
 /* These are the default utilizations of CPUs and of slots. Queries are short if 95% end within the wait target, and long at
  * POLICY_LONG_TARGETS times that. */
 #define POLICY_TARGET_SHORT 0.83
-#define POLICY_TARGET_LONG 0.75
+#define POLICY_TARGET_LONG 0.78
 #define POLICY_SLOTS_SHORT 0.9
 #define POLICY_SLOTS_LONG 0.7
 #define POLICY_LONG_TARGETS 3.0
 #define POLICY_CONTENDED 0.9 /* Large queries wait for CPUs that are this busy. */
+#define POLICY_RELAXED 0.6   /* Below this utilization, contention has ended. */
+/* One snapshot shows large queries if they use this multiple of their slots' share of the CPUs. */
+#define POLICY_LARGE 1.3
 /* At this CPU utilization, small queries need another node even without a queue. */
 #define POLICY_SATURATED 0.95
 /* The minimum of free slots, which matters to pools of a few slots. */
@@ -74,6 +77,15 @@ enum {
 #define POLICY_IN_USE \
 	0.25            /* of the needed slots: with fewer busy on average, no spare node stays */
 #define POLICY_LULL 0.6 /* of the nodes that are ordered: what is more than that is no lull */
+
+/* A pile-up consists of large queries that arrive much faster than the pool finishes them. The counts are the FE's totals. */
+struct policy_pileup {
+	int64_t since_ms; /* The time since which large queries have contended, or 0. */
+	int64_t finished; /* The finished queries at since_ms. */
+	int64_t arrivals; /* The arrivals until POLICY_YOUNG_BEATS later. */
+	int64_t order_ms; /* The time of the last order, or 0 once its backlog has finished. */
+	int64_t backlog;  /* The arrivals at order_ms. */
+};
 
 struct policy_state { /* zeroed before the first step */
 	bool begun;
@@ -110,6 +122,7 @@ struct policy_state { /* zeroed before the first step */
 	int64_t cold_milli; /* thousandths of nodes for each second of service time, on cold nodes */
 	int64_t overload_ms; /* for how long the BEs have been too few */
 	int64_t need; /* measured in the last snapshot, without orders and forecasts: what a history keeps */
+	struct policy_pileup pileup;
 	/* Set by the caller before a step: nodes that prior days needed about now; 0: none. */
 	int64_t forecast;
 	int64_t forecast_source; /* enum policy_source */

@@ -128,14 +128,35 @@ static double accepted_tasks(const struct source_limits *l)
 	            (double)l->target_pct / fmax(100 - (double)l->target_pct, 1));
 }
 
-/* Random arrivals saturate a pool at its target for some seconds. That shows neither in the average nor in many more tasks. */
+static bool is_saturated(const struct source_limits *l, const struct source_snapshot *snap)
+{
+	return filled(l, snap) >= POLICY_CONTENDED * (double)snap->nodes;
+}
+
+static bool is_crowded(const struct source_limits *l, const struct source_snapshot *snap,
+                       int64_t tasks)
+{
+	return (double)tasks >= (double)POLICY_CROWDED * accepted_tasks(l) * (double)snap->nodes;
+}
+
+/* Returns the node count that gives each node the accepted number of tasks, or 0 if the pool has that many. It adds at most `few`
+ * nodes or the size of the pool, whichever is more. */
+static int64_t nodes_for_tasks(const struct source_limits *l, const struct source_snapshot *snap,
+                               int64_t tasks, int64_t few)
+{
+	const int64_t most = snap->nodes + at_least(snap->nodes, few);
+	const int64_t wanted = (int64_t)((double)tasks / accepted_tasks(l));
+	const int64_t nodes = clamp(within_ceiling(l, at_most(wanted, most)), l);
+	return nodes > snap->nodes ? nodes : 0;
+}
+
+/* Random arrivals saturate a pool at its target for some seconds. That does not show in the average, and brings many more tasks
+ * only for a moment. If the FE counts its queries, order_for_pileup() tells such a moment from a backlog. */
 static bool is_contended(const struct source_limits *l, const struct source_snapshot *snap,
                          const struct demand *d)
 {
-	const double nodes = (double)snap->nodes;
-	return filled(l, snap) >= POLICY_CONTENDED * nodes &&
-	       (d->work >= POLICY_CONTENDED * nodes ||
-	        (double)snap->tasks >= (double)POLICY_CROWDED * accepted_tasks(l) * nodes);
+	return is_saturated(l, snap) && (d->work >= POLICY_CONTENDED * (double)snap->nodes ||
+	                                 (!snap->arrivals && is_crowded(l, snap, snap->tasks)));
 }
 
 /* Saturation hides the demand, so the target alone would add only a third with each start. Tasks that contend for the CPUs are a
@@ -149,10 +170,61 @@ static int64_t order_for_contention(const struct source_limits *l,
 	    !is_contended(l, snap, d) || largeness(s, d, d->work) <= 0 ||
 	    (d->service_s > 0 && d->service_s <= l->wait_target_s))
 		return 0;
-	const int64_t most = snap->nodes + at_least(snap->nodes, POLICY_CONTENDED_NODES);
-	const int64_t wanted = (int64_t)((double)snap->tasks / accepted_tasks(l));
-	const int64_t nodes = clamp(within_ceiling(l, at_most(wanted, most)), l);
-	return nodes > snap->nodes ? nodes : 0;
+	return nodes_for_tasks(l, snap, snap->tasks, POLICY_CONTENDED_NODES);
+}
+
+static int64_t finished_queries(const struct source_snapshot *snap)
+{
+	return snap->arrivals - snap->running - snap->pending;
+}
+
+/* Once large queries fill all slots, they look like small ones. So their size is judged only when the contention begins. */
+static void note_contention(const struct source_limits *l, const struct source_snapshot *snap,
+                            int64_t now, const struct demand *d, struct policy_pileup *pileup)
+{
+	const double nodes = (double)snap->nodes, tasks = (double)snap->tasks;
+	const double work = filled(l, snap);
+	if (!snap->nodes || tasks <= accepted_tasks(l) * nodes || work < POLICY_RELAXED * nodes) {
+		pileup->since_ms = 0;
+	} else if (!pileup->since_ms && work >= POLICY_LARGE * tasks / (double)d->node_slots) {
+		pileup->since_ms = now;
+		pileup->finished = finished_queries(snap);
+	}
+	/* The queries of one dashboard arrive over a moment, and no others may follow. */
+	if (!pileup->since_ms ||
+	    (double)(now - pileup->since_ms) < 1000 * beats(d, POLICY_YOUNG_BEATS))
+		pileup->arrivals = snap->arrivals;
+}
+
+/* Little's law gives the response time from the rate at which queries finish. The FE's service time is that of earlier queries. */
+static bool is_stalled(const struct source_snapshot *snap, const struct policy_pileup *pileup,
+                       int64_t now, const struct demand *d)
+{
+	const double seen_s = (double)(now - pileup->since_ms) / 1000;
+	const int64_t finished = at_least(finished_queries(snap) - pileup->finished, 0);
+	const double queries = (double)(snap->running + snap->pending);
+	return queries * seen_s / (double)(finished + 1) >= beats(d, POLICY_LONGEST_BEATS);
+}
+
+/* The averages take over a minute to show a pile-up, so it is ordered from the snapshot. Its queries stay on the old nodes, and
+ * their users send nothing meanwhile. The new nodes therefore look idle, and the order stands until as many queries have finished. */
+static int64_t order_for_pileup(const struct source_limits *l, const struct source_snapshot *snap,
+                                struct policy_pileup *pileup, int64_t now, const struct demand *d)
+{
+	const int64_t tasks = snap->tasks + d->waiting;
+	if (finished_queries(snap) >= pileup->backlog ||
+	    !within_windows(l, pileup->order_ms, now, 1))
+		pileup->order_ms = 0;
+	note_contention(l, snap, now, d, pileup);
+	if (snap->holds_data || snap->arrivals == pileup->arrivals || !is_saturated(l, snap) ||
+	    !is_crowded(l, snap, tasks) || !is_stalled(snap, pileup, now, d))
+		return 0;
+	const int64_t nodes = nodes_for_tasks(l, snap, tasks, POLICY_FEW_NODES);
+	if (nodes) {
+		pileup->order_ms = now;
+		pileup->backlog = snap->arrivals;
+	}
+	return nodes;
 }
 
 int64_t policy_measure_work(const struct source_limits *l, const struct source_snapshot *snap,
@@ -166,7 +238,8 @@ int64_t policy_measure_work(const struct source_limits *l, const struct source_s
 	const double bound = d->work + average(&s->doubt_micro, doubt, d);
 	set_targets(l, snap, s, bound, d);
 	const int64_t most = most_for_work(l, snap, s, now, d);
-	d->for_contention = order_for_contention(l, snap, s, now, d);
+	d->for_contention = at_least(order_for_contention(l, snap, s, now, d),
+	                             order_for_pileup(l, snap, &s->pileup, now, d));
 	/* The window, not the average, decides how long nodes outlast their work. */
 	d->for_work = at_most(nodes_at_target(d, fmin(bound, work + doubt)), most);
 	return at_most(nodes_at_target(d, bound), most);

@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -51,7 +52,7 @@ static void cns_that_compute_stay_and_the_others_leave(void **state)
 {
 	(void)state;
 	struct run r = with_defaults();
-	step(&r, reports(10, 0.69), 30 * MINUTE);
+	step(&r, reports(10, 0.72), 30 * MINUTE);
 	assert_int_equal(r.d.desired, 10);
 	assert_int_equal(r.s.need, 10);
 	step(&r, reports(10, 0.27), 4 * MINUTE);
@@ -144,6 +145,57 @@ static void the_contention_of_one_dashboard_orders_no_cn(void **state)
 	assert_int_equal(r.d.desired, 12);
 }
 
+/* So many queries have come to the first CN of the pool. Each can use `cores` of its cores. */
+static struct source_snapshot on_one_cn(int64_t nodes, int64_t queries, int64_t cores,
+                                        int64_t finished)
+{
+	struct source_snapshot s = reports(nodes, 0.001);
+	s.tasks = s.running = MIN(queries, CORES);
+	s.pending = queries - s.running;
+	s.slots_asked = queries;
+	s.arrivals = queries + finished;
+	s.work_milli = 1000 * MIN(queries * cores, CORES);
+	s.service_p50_s = s.service_p95_s = 0.1; /* Earlier queries were short. */
+	return s;
+}
+
+/* Two more queries come every four seconds, during which `finishing` others end. */
+static struct run after_a_rush(struct run r, int64_t cores, int64_t finishing)
+{
+	for (int64_t i = 0; i <= 12; i++)
+		step(&r, on_one_cn(1, 2 * i, cores, i * finishing), 4000);
+	return r;
+}
+
+static void a_pileup_is_ordered_before_the_averages_show_it(void **state)
+{
+	(void)state;
+	struct run capped = with_defaults();
+	capped.l.caps_work = true;
+	capped.l.work_max = 3;
+	assert_int_equal(after_a_rush(with_defaults(), CORES, 0).d.desired, 7);
+	assert_int_equal(after_a_rush(capped, CORES, 0).d.desired, 3);
+}
+
+static void small_or_quick_queries_are_no_pileup(void **state)
+{
+	(void)state;
+	assert_int_equal(after_a_rush(with_defaults(), 1, 0).d.desired, 1);
+	assert_int_equal(after_a_rush(with_defaults(), CORES, 4).d.desired, 1);
+}
+
+static void the_order_for_a_pileup_stands_while_its_queries_run(void **state)
+{
+	(void)state;
+	struct run stuck = after_a_rush(with_defaults(), CORES, 0), served = stuck;
+	step(&stuck, on_one_cn(7, CORES, CORES, 8), 4 * MINUTE);
+	assert_int_equal(stuck.d.desired, 7);
+	step(&stuck, on_one_cn(7, CORES, CORES, 8), 2 * MINUTE);
+	assert_int_equal(stuck.d.desired, 2);
+	step(&served, on_one_cn(7, 1, CORES, 24), MINUTE);
+	assert_in_range(served.d.desired, 1, 2);
+}
+
 static void a_high_target_accepts_more_contention(void **state)
 {
 	(void)state;
@@ -177,7 +229,7 @@ static void short_queries_get_a_tighter_pool(void **state)
 {
 	(void)state;
 	struct run r = with_defaults();
-	struct source_snapshot s = reports(20, 0.42);
+	struct source_snapshot s = reports(20, 0.45);
 	s.service_p50_s = s.service_p95_s = 1;
 	step(&r, s, 30 * MINUTE);
 	assert_int_equal(r.d.desired, 11); /* Long ones get 12. */
@@ -285,6 +337,9 @@ int main(void)
 		cmocka_unit_test(contention_orders_cns_until_the_load_is_measured),
 		cmocka_unit_test(a_random_peak_of_contention_orders_no_cn),
 		cmocka_unit_test(the_contention_of_one_dashboard_orders_no_cn),
+		cmocka_unit_test(a_pileup_is_ordered_before_the_averages_show_it),
+		cmocka_unit_test(small_or_quick_queries_are_no_pileup),
+		cmocka_unit_test(the_order_for_a_pileup_stands_while_its_queries_run),
 		cmocka_unit_test(a_high_target_accepts_more_contention),
 		cmocka_unit_test(a_target_below_the_idle_use_neither_adds_nor_keeps_cns),
 		cmocka_unit_test(short_queries_get_a_tighter_pool),

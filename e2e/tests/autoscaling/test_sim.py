@@ -216,6 +216,13 @@ def test_a_saturated_pool_grows_nearly_as_fast_as_under_an_hpa(tmp_path):
     assert of_roost(tmp_path, *morning)["response_p95_s"] <= 2 * hpa["response_p95_s"]
 
 
+def test_analysts_who_arrive_at_once_get_their_cns_sooner_than_under_an_hpa(tmp_path):
+    rush = (*ANALYSTS, "--ramp=60", "--hours=0.85", "--seeds=10")
+    assert sim("--only=HPA on CPU 70%", "--spot-hours=0", *rush, "--json", tmp_path / "hpa.json").returncode == 0
+    hpa, ours = means(json.loads((tmp_path / "hpa.json").read_text()))["HPA on CPU 70%"], of_roost(tmp_path, *rush)
+    assert ours["response_p95_s"] <= hpa["response_p95_s"] and ours["pod_hours"] <= 0.7 * hpa["pod_hours"]
+
+
 def test_endless_work_grows_to_its_ceiling_unless_cns_do_not_speed_it_up(tmp_path):
     batch = ("--users=4", "--cpu=600", "--think=0", "--slots=16", "--min=1", "--max=12", "--hours=1.5", "--seeds=1")
     limits = ([], ["--max-without-queue=3"], ["--max-without-queue=0"], ["--width=1"])
