@@ -272,6 +272,13 @@ def test_a_calendar_prunes_by_an_integer_key(both, table):
             assert (kept(both, sql), len(rows(both, sql))) == (1, 10), sql
 
 
+def test_a_lookup_by_ranges_must_be_cheaper_than_the_scan(both):
+    for lines, months in (1000, 1), (9000, ALL):
+        both.create(f"bank{lines}", f"SELECT k, DATE '2025-03-17' AS paid FROM range({lines}) r(k)", properties=LOCAL)
+        check(both, KINDS["iceberg"], [(months, f"SELECT count(*) FROM T JOIN bank{lines} b ON day BETWEEN paid - INTERVAL 5 DAY AND paid "
+                                                "WHERE b.k > 7")])
+
+
 def test_a_lookup_reads_the_snapshot_of_its_statement(both):
     run, sql = both.cursor.execute, "SELECT count(*) FROM stored WHERE day IN (SELECT day FROM chosen)"
     run(f"CREATE TABLE chosen (id INT, day DATE) PRIMARY KEY (id) PROPERTIES ({LOCAL})")

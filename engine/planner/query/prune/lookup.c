@@ -15,6 +15,9 @@ enum {
 	CTES_MAX = 32,
 	/* A join without an equality compares at most this many pairs of rows. */
 	PAIRS_MAX = 200 * 1000 * 1000,
+	/* More pairs must be worth the scan that they might save. A pair costs as much as several rows. */
+	CHEAP_PAIRS = 1000 * 1000,
+	ROWS_PER_PAIR = 4,
 };
 
 void plan_lookup_clear(struct plan_lookup *l)
@@ -281,7 +284,13 @@ static bool is_affordable(const struct contents *c, const struct plan_question *
 	bool hashes = false;
 	DATA_EACH(e, question->conditions)
 		hashes |= data_is(e, "type", "COMPARE_EQUAL");
-	return hashes || !c->lookup->partners.n || c->rows * question->rows <= PAIRS_MAX;
+	const struct plan_lookup *l = c->lookup;
+	const int64_t pairs = c->rows * question->rows;
+	/* The target of a change is also pruned to avoid conflicts. */
+	const bool pays = c->rows <= TINY_ROWS || pairs <= CHEAP_PAIRS ||
+	                  pairs <= l->scan_rows / ROWS_PER_PAIR ||
+	                  l->scan->table == l->pruner->q->target;
+	return hashes || !l->partners.n || (pays && pairs <= PAIRS_MAX);
 }
 
 static json_t *select_of(struct contents *c, const struct plan_question *question)
