@@ -2,6 +2,7 @@
  * An executor that cannot use it, for any reason, runs the task's own statement. docs/design/aggregation.md has the design.
  *
  * {sql, order (as in form.h), scans:[SCAN…], groups_only?}   sql reads the task's inputs and each SCAN's name as tables; with groups_only, one SCAN and no join
+ *   Without scans, sql is only a cheaper form of the task's statement.
  * SCAN: {name, input, table:id, keys:[KEY…], columns:[name…], filters:[FILTER…], prune:[FILTER…], steps:[STEP…], where:step?, measures:[MEASURE…],
  *        regrouped:bool, least_rows, summaries:enum preagg_summaries?}
  *   Its columns o0, o1… are the attributes of each key in turn, then the measures; it has a row for each combination that occurs.
@@ -10,6 +11,7 @@
  *   where: a condition. regrouped: sql aggregates the result again. least_rows: fewer are left to DuckDB.
  * With first:{rows, column, descending, nulls_first} there is no such table. Instead the input loses each row that is behind so many
  *   others of its combination, in the order of that column. The window that makes this safe may be in the next stage.
+ *   With `values` in place of `rows`, it loses each row that is behind so many different values.
  *   With top:{rows, measure?, descending, nulls_first, ties} only the first rows by that measure are needed, and perhaps those that tie.
  * KEY: {id, column, seconds?, sql?, inputs:[name…]?, attributes:n, operands:n}; or with step, a condition or a small integer, instead of column
  *   unnests:true: the column is an array, and a row counts once for each element, which is the key's value. One key at most.

@@ -385,7 +385,7 @@ static void rank_rows(struct preagg_worker *w, const uint16_t *rows, size_t n)
 	if (!w->narrows) {
 		for (size_t i = 0; i < n; i++)
 			preagg_add_rank(&w->table.cells[w->slots[i] * n_words], first.rows,
-			                w->ranks[i] ^ flip);
+			                w->ranks[i] ^ flip, p->ranks_densely);
 		return;
 	}
 	for (size_t i = 0; i < n; i++)

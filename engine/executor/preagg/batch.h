@@ -70,11 +70,14 @@ SEGMENT_INLINE void preagg_keep_row(uint64_t *cell, uint64_t rank, uint64_t posi
 	cell[1] = position;
 }
 
-SEGMENT_INLINE void preagg_add_rank(uint64_t *ranks, size_t n, uint64_t rank)
+SEGMENT_INLINE void preagg_add_rank(uint64_t *ranks, size_t n, uint64_t rank, bool is_dense)
 {
 	size_t at = n - 1;
 	if (rank <= ranks[at])
 		return;
+	for (size_t i = 0; is_dense && i < at; i++)
+		if (ranks[i] == rank)
+			return;
 	for (; at > 0 && ranks[at - 1] < rank; at--)
 		ranks[at] = ranks[at - 1];
 	ranks[at] = rank;

@@ -232,7 +232,7 @@ static bool merge_cell(const struct preagg *p, uint64_t *to, const uint64_t *fro
 		else if (p->words.v[i].kind == PREAGG_KEEPS_WIDE)
 			preagg_keep_wide(&to[i], from[i], from[i + 1]);
 		else if (p->words.v[i].kind == PREAGG_RANKS)
-			preagg_add_rank(to, p->words.n, from[i]);
+			preagg_add_rank(to, p->words.n, from[i], p->ranks_densely);
 		else if (p->words.v[i].kind == PREAGG_KEEPS_GREATEST)
 			to[i] = from[i] > to[i] ? from[i] : to[i];
 		else if (p->words.v[i].kind == PREAGG_ADDS_MOMENTS)

@@ -235,10 +235,12 @@ static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 static int open_first(struct preagg *p, const json_t *json, struct err *err)
 {
 	const struct scan_source *s = p->job.source;
-	p->first = (struct scan_top){ scan_source_stored(s, data_text(json, "column")),
-		                      (size_t)data_get_int(json, "rows", 0),
-		                      data_get_bool(json, "descending", false),
-		                      data_get_bool(json, "nulls_first", false) };
+	p->ranks_densely = json_object_get(json, "values") != NULL;
+	p->first = (struct scan_top){
+		scan_source_stored(s, data_text(json, "column")),
+		(size_t)data_get_int(json, p->ranks_densely ? "values" : "rows", 0),
+		data_get_bool(json, "descending", false), data_get_bool(json, "nulls_first", false)
+	};
 	if (p->first.column == s->columns.n || !p->first.rows || p->first.rows > PREAGG_FIRST_MAX ||
 	    scan_is_float(&s->columns.v[p->first.column].type) ||
 	    s->columns.v[p->first.column].type.id == XCHG_NESTED)

@@ -82,6 +82,7 @@ struct preagg {
 	VEC(struct preagg_word) words;
 	VEC(struct preagg_measure) measures;
 	struct scan_top first; /* rows 0: it aggregates */
+	bool ranks_densely;    /* Equal values count once among the first rows. */
 	uint64_t combinations;
 	size_t width; /* words of a cell */
 	bool hashed, regrouped, needs_row, has_compounds;

@@ -48,8 +48,9 @@ json_t *plan_preaggregate(struct planner *p)
 {
 	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
 	char why[120];
-	return plan_may_preaggregate(p) && read_plan(p, &q, why, sizeof(why)) == 0
-	               ? plan_preagg_single_node(p, q)
+	const bool in_scans = plan_may_preaggregate(p);
+	return (in_scans || plan_may_restate(p)) && read_plan(p, &q, why, sizeof(why)) == 0
+	               ? plan_preagg_single_node(p, q, in_scans)
 	               : NULL;
 }
 
@@ -57,9 +58,9 @@ json_t *plan_preaggregate_with(struct planner *p, const json_t *logical)
 {
 	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
 	char why[120];
-	return p->in->preagg_rows && p->dag->cost.scan_rows >= p->in->preagg_rows &&
-	                       rel_read(logical, &q, why, sizeof(why)) == 0
-	               ? plan_preagg_single_node(p, q)
+	const bool in_scans = p->in->preagg_rows && p->dag->cost.scan_rows >= p->in->preagg_rows;
+	return (in_scans || plan_may_restate(p)) && rel_read(logical, &q, why, sizeof(why)) == 0
+	               ? plan_preagg_single_node(p, q, in_scans)
 	               : NULL;
 }
 
@@ -157,6 +158,21 @@ static void aggregate_early(struct distributor *s)
 	rel_prune(s->q);
 }
 
+static void bin_bands(struct distributor *s)
+{
+	if (s->p->in->preagg_rows && plan_bin_bands(s, true))
+		rel_prune(s->q);
+}
+
+static void share_distinct(struct distributor *s)
+{
+	/* A single worker counts them in the scan of a large table. */
+	const bool in_scan =
+		s->n_workers == 1 && s->p->dag->cost.scan_rows >= s->p->in->preagg_rows;
+	if (s->p->in->preagg_rows && !in_scan && plan_share_distinct(s, s->q->root))
+		rel_prune(s->q);
+}
+
 static void sink_entries(struct distributor *s)
 {
 	s->q->root = plan_sink_entries(s->q->root);
@@ -167,8 +183,9 @@ static const struct {
 	void (*apply)(struct distributor *s);
 	bool unless_pinned; /* it would move the query cache's scan out of its stage */
 } rules[] = {
-	{ plan_preagg_correlate, true }, { reorder_joins, false },   { plan_preagg_expose, true },
-	{ aggregate_early, false },      { plan_share_joins, true }, { sink_entries, true },
+	{ plan_preagg_correlate, true }, { reorder_joins, false }, { plan_preagg_expose, true },
+	{ aggregate_early, false },      { bin_bands, true },      { share_distinct, true },
+	{ plan_share_joins, true },      { sink_entries, true },
 };
 
 static int distribute(struct distributor *s, char *why, size_t why_size)

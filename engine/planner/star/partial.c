@@ -5,7 +5,10 @@
 #include "engine/common/types/names.h"
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/rel/copy.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/planner/star/star.h"
+
+enum { COLUMNS_MAX = 1 << 13 }; /* Copying stops once the query has this many columns. */
 
 static void need(bool *needed, const struct rel_expr *e)
 {
@@ -125,6 +128,40 @@ struct rel *plan_partial_new(struct distributor *s, struct rel *input, const boo
 	return n;
 }
 
+bool plan_partial_has_scan_calls(const struct rel *agg)
+{
+	static const char *const names[] = { "sum", "count", "min",
+		                             "max", "avg",   "roost_decimal_sum" };
+	size_t known = 0;
+	for (size_t i = 0; i < agg->n_aggs; i++)
+		for (size_t k = 0; k < ARRAY_LEN(names); k++)
+			known += strcmp(agg->aggs[i].function, names[k]) == 0;
+	return known == agg->n_aggs;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+bool plan_partial_can_copy(const struct distributor *s, const struct rel *n)
+{
+	bool all = !s->p->pin && s->q->n_columns < COLUMNS_MAX && !rel_is_volatile(n) &&
+	           n->op != REL_SORT && n->op != REL_WINDOW && n->join != REL_ASOF &&
+	           n->join != REL_ASOF_LEFT && plan_partial_has_scan_calls(n) &&
+	           (n->op != REL_SCAN || plan_is_plain_scan(&s->p->q->scans[n->number]));
+	for (size_t i = 0; i < n->n_aggs; i++) /* the last digits of a sum may differ */
+		all &= !plan_star_is_real(plan_star_type(n->aggs[i].call->type).type);
+	for (size_t i = 0; all && i < n->n_kids; i++)
+		all = plan_partial_can_copy(s, n->kids[i]);
+	return all;
+}
+
+struct rel *plan_partial_union(struct rel_query *q, const struct rel_cols *cols, size_t branches)
+{
+	struct rel *n = rel_new(q, REL_SETOP, branches);
+	n->setop = "UNION ALL";
+	n->cols = *cols;
+	n->maps = rel_alloc(q, branches * sizeof(*n->maps));
+	return n;
+}
+
 /* ---- calls ---- */
 
 struct splitter {
@@ -134,8 +171,8 @@ struct splitter {
 	bool outer;
 };
 
-static struct rel_agg new_call(struct rel_query *q, const char *type, const char *function,
-                               const struct rel_expr *arg, const struct rel_expr *filter)
+struct rel_agg plan_partial_call(struct rel_query *q, const char *type, const char *function,
+                                 const struct rel_expr *arg, const struct rel_expr *filter)
 {
 	const struct rel_expr *call = rel_new_aggregate(
 		q, function, arg ? REL_ARGS(arg) : (struct rel_exprs){ 0 }, filter, 0);
@@ -190,7 +227,8 @@ static const struct rel_expr *or_unmatched(const struct splitter *x, const struc
 		               result);
 	if (a->arg && is_strict(a->arg))
 		return result;
-	return if_null(q, add_call(q, x->partial, new_call(q, "BIGINT", "count", NULL, NULL)),
+	return if_null(q,
+	               add_call(q, x->partial, plan_partial_call(q, "BIGINT", "count", NULL, NULL)),
 	               rel_new_cast(q, value, a->call->type, 0), result);
 }
 
@@ -200,15 +238,17 @@ static struct rel_agg split_call(const struct splitter *x, struct rel_agg a)
 	struct rel_query *q = x->q;
 	const struct rel_expr *result;
 	if (a.arg && !rel_expr_within(a.call, &x->partial->kids[0]->cols)) {
-		result = add_call(q, x->partial,
-		                  new_call(q, a.call->type, "sum", plan_partial_pivoted(&a), NULL));
+		result = add_call(
+			q, x->partial,
+			plan_partial_call(q, a.call->type, "sum", plan_partial_pivoted(&a), NULL));
 		result = rel_new_list(q, REL_EXPR_CASE,
 		                      REL_ARGS(a.arg->args.v[0], result, a.arg->args.v[2]));
 	} else {
 		result = add_call(q, x->partial, a);
 		result = x->outer ? or_unmatched(x, &a, result) : result;
 	}
-	return new_call(q, a.call->type, plan_aggregate(a.function, 1)->merge, result, NULL);
+	return plan_partial_call(q, a.call->type, plan_aggregate(a.function, 1)->merge, result,
+	                         NULL);
 }
 
 /* Returns the merged result of a function of the call's argument. */
@@ -216,7 +256,7 @@ static const struct rel_expr *merged(const struct splitter *x, const char *type,
                                      const char *function, const struct rel_agg *a)
 {
 	return add_call(x->q, x->merging,
-	                split_call(x, new_call(x->q, type, function, a->arg, a->filter)));
+	                split_call(x, plan_partial_call(x->q, type, function, a->arg, a->filter)));
 }
 
 static void split_aggregate(const struct splitter *x, const struct rel_agg *a)

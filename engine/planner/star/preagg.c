@@ -314,7 +314,9 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 	_cleanup_json_ json_t *where = x.failed ? NULL : where_json(&x);
 	_cleanup_json_ json_t *first =
 		x.failed || top->op == REL_AGG ? NULL : plan_star_first(&x, top);
-	const struct rel *n = x.failed ? NULL : first ? top : plan_star_aggregate(&x, top);
+	const struct rel *n = x.failed ? NULL
+	                      : first  ? plan_star_with_own_inputs(&x, top)
+	                               : plan_star_aggregate(&x, top);
 	_cleanup_json_ json_t *keys = n && !plan_star_poor_joins(&x) ? keys_json(r, &x) : NULL;
 	const uint64_t poor_joins = plan_star_poor_joins(&x);
 	if (poor_joins)
@@ -436,8 +438,7 @@ static bool rewrite(struct rewriting *r, const struct rel *n, const struct rel *
 	return qualifies;
 }
 
-/* Returns the aggregate's scan if all joins are likely to become lookups, or else NULL. */
-static const struct rel *plain_star(const struct distributor *s, const struct rel *agg)
+const struct rel *plan_preagg_plain_star(const struct distributor *s, const struct rel *agg)
 {
 	const struct rel *scan = plan_star_scan(s, agg->kids[0]);
 	if (!scan || !is_eligible(s->p, scan->number))
@@ -456,7 +457,8 @@ static void rewrite_lesser(struct rewriting *r, struct rel *n)
 {
 	if (n->recursive || most_rows(r, n) < r->s->p->in->preagg_rows)
 		return;
-	const struct rel *scan = plan_is_small_aggregate(r->s, n) ? plain_star(r->s, n) : NULL;
+	const struct rel *scan =
+		plan_is_small_aggregate(r->s, n) ? plan_preagg_plain_star(r->s, n) : NULL;
 	for (size_t i = first_own(r, n); !scan && i < n->n_kids; i++)
 		rewrite_lesser(r, n->kids[i]);
 	if (scan && most_rows(r, scan) && replace(r, n, n->kids[0], scan, NULL))
@@ -515,7 +517,8 @@ static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 
 bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 {
-	const struct rel *scan = s->p->in->preagg_rows && !s->random ? plain_star(s, agg) : NULL;
+	const struct rel *scan =
+		s->p->in->preagg_rows && !s->random ? plan_preagg_plain_star(s, agg) : NULL;
 	return scan && agg->rows <= plan_table_rows(s, scan) / (double)ROWS_PER_GROUP;
 }
 
@@ -562,4 +565,12 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	return hint || !r.why ? hint
 	                      : json_pack("{s:o}", "why",
 	                                  data_json_string(r.why, "a column is not supported"));
+}
+
+json_t *plan_preagg_restated(struct distributor *s, const struct rel_writer *stage)
+{
+	const struct rewriting r = { .s = s, .stage = stage };
+	json_t *hint = write_statement(&r, NULL, s->q->root, &s->q->result);
+	json_object_set_new(hint, "scans", json_array());
+	return hint;
 }

@@ -173,6 +173,8 @@ bool plan_star_is_null(const struct rel_expr *e); /* the constant */
 const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
                                       const struct rel_expr *when, const struct rel_expr *then,
                                       const struct rel_expr *otherwise);
+/* Returns the condition of CASE WHEN … THEN value END; else NULL. */
+const struct rel_expr *plan_star_guard(const struct rel_expr *e);
 const struct rel_expr *plan_star_not_null(struct rel_query *q, const struct rel_expr *e);
 
 /* ---- star_time.c ---- */
@@ -234,12 +236,14 @@ uint64_t plan_star_form(const struct rel_query *q, const struct plan_star_key *k
 
 /* ---- star_first.c ---- */
 bool plan_star_is_ranking(const char *function);
-/* Of a filter that keeps the first rows of each partition of a window over one table: the window's input. Else NULL. */
+/* Of a filter that keeps the first rows of each partition of a window over a star: the window's input. Else NULL. */
 const struct rel *plan_star_ranked(const struct distributor *s, const struct rel *filter);
 /* Such a filter in the tree n, whose window reads the stage of top; NULL if there is none. */
 const struct rel *plan_star_ranking_of(const struct distributor *s, const struct rel *n,
                                        const struct rel *top);
 /* The scan's `first` for such a filter, once that input is divided. */
 json_t *plan_star_first(struct plan_star *x, const struct rel *filter);
+/* Returns the filter with copies of its dimensions, since the lookups use up the originals. */
+const struct rel *plan_star_with_own_inputs(const struct plan_star *x, const struct rel *filter);
 
 #endif

@@ -111,3 +111,10 @@ const struct rel_expr *plan_star_not_null(struct rel_query *q, const struct rel_
 	                                          .type = "BOOLEAN",
 	                                          .args = REL_ARGS(e) });
 }
+
+const struct rel_expr *plan_star_guard(const struct rel_expr *e)
+{
+	const bool guards =
+		e->kind == REL_EXPR_CASE && e->args.n == 3 && plan_star_is_null(e->args.v[2]);
+	return guards ? e->args.v[0] : NULL;
+}

@@ -1,13 +1,16 @@
 /* The first rows of each partition, as in row_number() OVER (PARTITION BY account ORDER BY day DESC) <= 3.
  *
  * The scan drops rows that are certainly later, and the statement stays as it is. */
+#include "engine/planner/rel/copy.h"
+#include "engine/planner/star/partial.h"
 #include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
 bool plan_star_is_ranking(const char *function)
 {
-	return strcmp(function, "row_number") == 0 || strcmp(function, "rank") == 0;
+	return strcmp(function, "row_number") == 0 || strcmp(function, "rank") == 0 ||
+	       strcmp(function, "dense_rank") == 0;
 }
 
 /* Any other function of the window would see fewer rows. */
@@ -47,9 +50,11 @@ const struct rel *plan_star_ranked(const struct distributor *s, const struct rel
 	int64_t rows = window ? greatest_passing(filter, window->made->col) : 0;
 	if (!rows || rows > PREAGG_FIRST_MAX)
 		return NULL;
+	/* The lookups and the statement both read the dimensions, and only a query of one task can copy its inputs. */
+	const bool may_join = !s->n_workers && plan_partial_can_copy(s, window->kids[0]);
 	for (const struct rel *n = window->kids[0]; n;
 	     n = n->op == REL_EXCHANGE ? n->kids[0] : plan_star_below(s, n))
-		if (n->op == REL_JOIN || n->op == REL_UNNEST)
+		if ((n->op == REL_JOIN && !may_join) || n->op == REL_UNNEST)
 			return NULL;
 	return window->kids[0];
 }
@@ -89,10 +94,23 @@ json_t *plan_star_first(struct plan_star *x, const struct rel *filter)
 	    !has_order_key(x->q->columns[col].type))
 		plan_star_decline(x, "the window is not ordered by an exact column of the facts");
 	x->regrouped = true;
+	const bool is_dense = strcmp(window->made->expr->name, "dense_rank") == 0;
 	return x->failed ? NULL
-	                 : json_pack("{s:I, s:s, s:b, s:b}", "rows",
+	                 : json_pack("{s:I, s:s, s:b, s:b}", is_dense ? "values" : "rows",
 	                             (json_int_t)greatest_passing(filter, window->made->col),
 	                             "column", x->q->columns[col].name, "descending",
 	                             (order->flags & REL_DESCENDING) != 0, "nulls_first",
 	                             (order->flags & REL_NULLS_FIRST) != 0);
+}
+
+const struct rel *plan_star_with_own_inputs(const struct plan_star *x, const struct rel *filter)
+{
+	if (x->s->n_workers)
+		return filter;
+	struct rel_copier c = rel_copier_new(x->q);
+	for (uint32_t col = 0; col < x->q->n_columns; col++)
+		rel_copy_as(&c, col, col);
+	c.replaced = x->scan;
+	c.replacement = rel_copy_node(x->q, x->scan);
+	return rel_copy(&c, filter);
 }

@@ -14,8 +14,7 @@ enum {
 	ROWS_PER_COPIED_ROW = 8,
 	/* A second scan is worthwhile if it reduces the groups by this factor. */
 	GROUPS_PER_SCAN = 16,
-	COLUMNS_MAX = 1 << 13, /* Copying stops once the query has this many columns. */
-	BRANCHES_MAX = 32,     /* Joins are not copied into a union with more branches. */
+	BRANCHES_MAX = 32, /* Joins are not copied into a union with more branches. */
 };
 
 static bool is_union_all(const struct rel *n)
@@ -51,37 +50,10 @@ static bool reaches_facts(const struct distributor *s, struct rel *n)
 	return any;
 }
 
-/* Returns whether a scan can compute all calls of the aggregate, and none depends on the order of rows. */
-static bool has_scan_calls(const struct rel *agg)
-{
-	static const char *const names[] = { "sum", "count", "min",
-		                             "max", "avg",   "roost_decimal_sum" };
-	size_t known = 0;
-	for (size_t i = 0; i < agg->n_aggs; i++)
-		for (size_t k = 0; k < ARRAY_LEN(names); k++)
-			known += strcmp(agg->aggs[i].function, names[k]) == 0;
-	return known == agg->n_aggs;
-}
-
-/* Returns whether two evaluations give the same rows. A limit or a window may break ties differently.
- * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
-static bool can_copy(const struct distributor *s, const struct rel *n)
-{
-	bool all = !s->p->pin && s->q->n_columns < COLUMNS_MAX && !rel_is_volatile(n) &&
-	           n->op != REL_SORT && n->op != REL_WINDOW && n->join != REL_ASOF &&
-	           n->join != REL_ASOF_LEFT && has_scan_calls(n) &&
-	           (n->op != REL_SCAN || plan_is_plain_scan(&s->p->q->scans[n->number]));
-	for (size_t i = 0; i < n->n_aggs; i++) /* the last digits of a sum may differ */
-		all &= !plan_star_is_real(plan_star_type(n->aggs[i].call->type).type);
-	for (size_t i = 0; all && i < n->n_kids; i++)
-		all = can_copy(s, n->kids[i]);
-	return all;
-}
-
 static bool can_copy_dimension(const struct distributor *s, const struct rel *join)
 {
 	const size_t facts = plan_larger_input(s, join);
-	return can_copy(s, join->kids[!facts]) &&
+	return plan_partial_can_copy(s, join->kids[!facts]) &&
 	       plan_table_rows(s, join->kids[!facts]) * (double)ROWS_PER_COPIED_ROW <=
 	               plan_table_rows(s, join->kids[facts]);
 }
@@ -138,15 +110,6 @@ static struct rel *partial_of(struct distributor *s, struct rel *agg, struct rel
 
 /* ---- UNION ALL ---- */
 
-static struct rel *new_union(struct rel_query *q, const struct rel_cols *cols, size_t branches)
-{
-	struct rel *n = rel_new(q, REL_SETOP, branches);
-	n->setop = "UNION ALL";
-	n->cols = *cols;
-	n->maps = rel_alloc(q, branches * sizeof(*n->maps));
-	return n;
-}
-
 /* Returns a copier that puts one branch in the place of the union. */
 static struct rel_copier branch_copier(struct rel_query *q, const struct rel *all, size_t branch)
 {
@@ -170,7 +133,7 @@ static void split_branches(struct distributor *s, struct rel *agg, struct rel *p
 {
 	struct rel_query *q = s->q;
 	struct rel **at = insert_partial(s, agg, partial, false);
-	struct rel *n = *at = new_union(q, &partial->cols, all->n_kids);
+	struct rel *n = *at = plan_partial_union(q, &partial->cols, all->n_kids);
 	/* Complete aggregates get stages of their own, so a task without rows of one table does not fall back for the others. */
 	partial->partial = false;
 	for (size_t i = 0; i < all->n_kids; i++) {
@@ -219,7 +182,7 @@ static struct rel *as_union(const struct distributor *s, const struct rel *join)
 {
 	struct rel_query *q = s->q;
 	const size_t facts = plan_larger_input(s, join);
-	struct rel *all = new_union(q, &join->cols, 2);
+	struct rel *all = plan_partial_union(q, &join->cols, 2);
 	struct rel_copier c = rel_copier_new(q);
 	all->kids[0] = copy_join(&c, join, join->join == REL_FULL ? REL_LEFT : REL_INNER, facts);
 	all->maps[0] = rel_copy_columns(&c, &join->cols);
@@ -263,10 +226,11 @@ static bool split_outer(struct distributor *s, struct rel *agg, struct rel *join
 {
 	const size_t side = plan_larger_input(s, join);
 	struct rel *facts = join->kids[side], *below = partial_of(s, agg, facts, facts, true);
-	const struct rel *matches =
-		can_copy(s, facts) && can_copy_dimension(s, join) && has_plain_columns(s->q, join)
-			? distinct_of(s, join, side)
-			: NULL;
+	const struct rel *matches = plan_partial_can_copy(s, facts) &&
+	                                            can_copy_dimension(s, join) &&
+	                                            has_plain_columns(s->q, join)
+	                                    ? distinct_of(s, join, side)
+	                                    : NULL;
 	struct rel *above =
 		matches ? partial_of(s, agg, copied_part(s, agg, join), facts, false) : NULL;
 	if (above &&
@@ -282,7 +246,7 @@ static bool split_outer(struct distributor *s, struct rel *agg, struct rel *join
 static bool split(struct distributor *s, struct rel *agg)
 {
 	struct rel *barrier = barrier_below(s, agg->kids[0]);
-	if (barrier->op == REL_SCAN || rel_is_volatile(agg) || !has_scan_calls(agg) ||
+	if (barrier->op == REL_SCAN || rel_is_volatile(agg) || !plan_partial_has_scan_calls(agg) ||
 	    !reaches_facts(s, barrier))
 		return false;
 	if (!is_union_all(barrier))
@@ -338,7 +302,7 @@ static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
 
 static bool split_all(struct distributor *s, struct rel *n)
 {
-	bool changed = n->op == REL_AGG && split(s, n);
+	bool changed = n->op == REL_AGG && (split(s, n) || plan_preagg_split_sets(s, n));
 	for (size_t i = 0; !n->recursive && i < n->n_kids; i++) {
 		changed |= deduplicate(s, n, i);
 		changed |= split_all(s, n->kids[i]);

@@ -374,17 +374,9 @@ static bool ignores_duplicates(const struct rel_expr *call)
 	return ignores;
 }
 
-/* The condition of CASE WHEN … THEN value END; else NULL. */
-static const struct rel_expr *guard_of(const struct rel_expr *e)
-{
-	const bool guards =
-		e->kind == REL_EXPR_CASE && e->args.n == 3 && plan_star_is_null(e->args.v[2]);
-	return guards ? e->args.v[0] : NULL;
-}
-
 static bool counts_values(struct plan_star *x, const struct call *c)
 {
-	const struct rel_expr *guard = guard_of(c->arg),
+	const struct rel_expr *guard = plan_star_guard(c->arg),
 			      *value = guard ? c->arg->args.v[1] : c->arg;
 	return c->node->flags == REL_DISTINCT && strcmp(c->node->name, "count") == 0 &&
 	       c->node->args.n == 1 && value->kind == REL_EXPR_COLUMN &&
@@ -394,7 +386,7 @@ static bool counts_values(struct plan_star *x, const struct call *c)
 
 static const struct rel_expr *distinct_count(struct plan_star *x, const struct rel_expr *arg)
 {
-	const struct rel_expr *guard = guard_of(arg), *value = guard ? arg->args.v[1] : arg;
+	const struct rel_expr *guard = plan_star_guard(arg), *value = guard ? arg->args.v[1] : arg;
 	json_t *step = guard ? json_integer((json_int_t)plan_star_step(x, guard)) : NULL;
 	return measure(x, "BIGINT",
 	               json_pack("{s:s, s:s, s:o*}", "op", "distinct", "column",

@@ -33,7 +33,16 @@ struct aggregations {
 	size_t selects, branches; /* a further branch of a union may get an aggregate of its own */
 	size_t grouping;          /* selects with a GROUP BY */
 	size_t sets;              /* inputs whose duplicates do not matter */
+	size_t totals; /* The windows that DuckDB replaces by a join with an aggregate. */
 };
+
+static bool is_partition_total(const json_t *node)
+{
+	const struct plan_function *f =
+		ast_is(node, "WINDOW") ? plan_function_called(ast_str(node, "function_name"))
+				       : NULL;
+	return f && f->flags & PLAN_FN_AGGREGATE && !data_get(node, "orders.0");
+}
 
 static int count_aggregations(void *arg, json_t *node, struct err *err)
 {
@@ -45,6 +54,7 @@ static int count_aggregations(void *arg, json_t *node, struct err *err)
 	json_t *scalar =
 		data_is(node, "subquery_type", "SCALAR") ? data_get(node, "subquery.node") : NULL;
 	n->grouping += scalar && plan_select_aggregates(scalar) && plan_is_correlated(scalar);
+	n->totals += is_partition_total(node);
 	n->sets +=
 		data_is(node, "subquery_type", "EXISTS") || data_is(node, "subquery_type", "ANY");
 	if (!data_is(node, "type", "SET_OPERATION_NODE"))
@@ -82,10 +92,60 @@ bool plan_may_preaggregate(const struct planner *p)
 	(void)ast_walk(p->q->node, count_aggregations, &aggregations, NULL);
 	bool grouped_subquery =
 		aggregations.grouping > !!data_get(p->q->node, "group_expressions.0");
-	if (facts && facts <= aggregations.sets)
+	if (facts && (facts <= aggregations.sets || (facts == 1 && aggregations.totals)))
 		return true;
 	return facts && aggregations.selects &&
 	       (grouped_subquery || facts <= aggregations.selects + aggregations.branches);
+}
+
+struct operands {
+	const char *relation; /* The relation of the first column. */
+	bool has_other_relation, has_call;
+};
+
+static int note_operand(void *arg, json_t *node, struct err *err)
+{
+	struct operands *o = arg;
+	const char *relation = NULL, *column = NULL;
+	(void)err;
+	o->has_call |= ast_is(node, "FUNCTION");
+	if (ast_is(node, "COLUMN_REF") && ast_column(node, &relation, &column) && relation) {
+		o->has_other_relation |= o->relation && strcmp(o->relation, relation) != 0;
+		o->relation = o->relation ? o->relation : relation;
+	}
+	return ast_is(node, "SUBQUERY") ? AST_SKIP : 0;
+}
+
+struct restatements {
+	size_t distinct_calls;
+	bool may_have_band;
+};
+
+static int count_restatements(void *arg, json_t *node, struct err *err)
+{
+	struct restatements *n = arg;
+	struct operands operands = { 0 };
+	(void)err;
+	n->distinct_calls += ast_is(node, "FUNCTION") && data_get_bool(node, "distinct", false);
+	if (!ast_is(node, "BETWEEN") &&
+	    !(ast_is(node, "COMPARISON") && !data_is(node, "type", "COMPARE_EQUAL")))
+		return 0;
+	(void)ast_walk(node, note_operand, &operands, NULL);
+	n->may_have_band |= operands.has_other_relation && operands.has_call;
+	return 0;
+}
+
+bool plan_may_restate(const struct planner *p)
+{
+	enum { BAND_SHARE = 16 }; /* The pairs of a band join are many more than the rows. */
+	bool all = p->in->preagg_rows && p->in->optimise && !p->in->auto_increment && !p->pin;
+	for (size_t i = 0; all && i < p->q->n_scans; i++)
+		all = plan_is_plain_scan(&p->q->scans[i]);
+	struct restatements n = { 0 };
+	if (all && p->q->n_scans)
+		(void)ast_walk(p->q->node, count_restatements, &n, NULL);
+	return n.distinct_calls > PLAN_FEW_DISTINCT_CALLS ||
+	       (n.may_have_band && p->dag->cost.scan_rows >= p->in->preagg_rows / BAND_SHARE);
 }
 
 struct named_scan {
@@ -123,7 +183,37 @@ static const char *scan_name(void *arg, const struct rel *n)
 	return name;
 }
 
-json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q)
+/* Returns a hint without scans, or NULL. */
+static json_t *restated(struct distributor *s, const struct rel_writer *writer)
+{
+	rel_prune(s->q);
+	return rel_verify(s->q, s->q->root, NULL) < 0 ? NULL : plan_preagg_restated(s, writer);
+}
+
+static json_t *best_hint(struct distributor *s, const struct rel_writer *writer, bool in_scans)
+{
+	const struct planner *p = s->p;
+	struct rel_query *q = s->q;
+	const bool may_restate = plan_may_restate(p);
+	/* A scan would give up on such a join, and the task's own statement would compare all pairs. */
+	if (may_restate && plan_bin_bands(s, true))
+		return restated(s, writer);
+	if (in_scans)
+		plan_preagg_expose(s);
+	if (rel_verify(q, q->root, NULL) < 0)
+		return NULL;
+	_cleanup_json_ json_t *hint = in_scans ? plan_preagg(s, q->root, &q->result, writer) : NULL;
+	if (!may_restate || json_object_get(hint, "sql"))
+		return TAKE_PTR(hint);
+	/* The statement of a hint gets no runtime filters, which may matter more to a join of a large table. */
+	const bool needs_filters =
+		p->q->n_scans > 1 && p->dag->cost.scan_rows >= p->in->preagg_rows;
+	bool changed = plan_bin_bands(s, false);
+	changed |= !needs_filters && plan_share_distinct(s, q->root);
+	return changed ? restated(s, writer) : TAKE_PTR(hint);
+}
+
+json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q, bool in_scans)
 {
 	struct plan_input in = *p->in;
 	struct planner unsampled = *p;
@@ -135,14 +225,10 @@ json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q)
 	plan_preagg_correlate(&s);
 	q->root = plan_reorder(&s, q->root);
 	rel_prune(q);
-	plan_preagg_expose(&s);
 	_cleanup_json_ json_t *copies = json_object();
 	struct inputs inputs = { .q = p->q, .copies = copies };
-	json_t *hint =
-		rel_verify(q, q->root, NULL) < 0
-			? NULL
-			: plan_preagg(&s, q->root, &q->result,
-	                              &(struct rel_writer){ .input = scan_name, .arg = &inputs });
+	const struct rel_writer writer = { .input = scan_name, .arg = &inputs };
+	json_t *hint = best_hint(&s, &writer, in_scans);
 	vec_free(&inputs.named);
 	json_object_set(hint, "copies", copies);
 	if (p->pin &&
