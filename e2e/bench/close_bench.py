@@ -1,6 +1,5 @@
 """The CPU time of the steps of a month-end close, other than its recurring reports, relative to DuckDB's."""
 import argparse
-import collections
 import contextlib
 import datetime
 import decimal
@@ -20,7 +19,7 @@ import pyarrow.fs
 import scan_data
 import tpc_engine
 import workloads
-from close_steps import COLUMNS, KEY, QUARTER_LINES, STEPS, Change, Export, Posting, Question, Step, Write
+from close_steps import COLUMNS, KEY, LAST_LINES, QUARTER_LINES, STEPS, Change, Correction, Export, Posting, Question, Step, Write
 from functions_bench import cpu_of_descendants
 
 # isort: split
@@ -30,7 +29,7 @@ from lake_fixture import parquet
 
 LOCAL, ICEBERG = "local", "Iceberg"
 DIMENSIONS = ("account", "cost_center", "entity", "fx")
-IDLE_SHARE, INTERVAL_SECONDS = 0.05, 0.25
+IDLE_SHARE, INTERVAL_SECONDS = 0.05, 0.21
 IDLE_INTERVALS = 5  # A worker starts to warm its caches after a second without queries.
 MOST_INTERVALS = 240
 SMALL_BATCH_ROWS = 100
@@ -40,13 +39,17 @@ class Run(NamedTuple):
     """A prepared run of a step. Only the first two functions are timed; the others return the rows to compare."""
     roost: Callable[[], object]
     duckdb: Callable[[], object]
-    actual: Callable[[], list[tuple]]
-    expected: Callable[[], list[tuple]]
+    actual: Callable[[], pa.Table]
+    expected: Callable[[], pa.Table]
 
 
 class Cost(NamedTuple):
     roost: float
     duckdb: float
+
+
+def arrow_table(rows: list[tuple]) -> pa.Table:
+    return pa.table({f"c{position}": values for position, values in enumerate(zip(*rows, strict=True))})
 
 
 class Close:
@@ -66,7 +69,8 @@ class Close:
         engine.sql("SET GLOBAL roost_enable_result_cache = false")
         self.cursor = stack.enter_context(tpc_engine.c_client().connect(host="127.0.0.1", port=engine.query_port, user="root",
                                                                         database="d", charset="utf8mb4", autocommit=True)).cursor()
-        self.senders = close_clients.senders(stack, engine, int(engine.conf("fe")["arrow_flight_port"]))
+        self.senders = close_clients.senders(stack, engine)
+        self.flight_cursor = close_clients.flight_cursor_of(stack, engine)
 
     def ours(self, sql: str) -> list[tuple]:
         self.cursor.execute(sql.replace(" journal", " lake.d.journal"))
@@ -74,6 +78,21 @@ class Close:
 
     def theirs(self, sql: str) -> list[tuple]:
         return self.duck.execute(sql.replace("lake.d.", "")).fetchall()
+
+    def our_table(self, table: str) -> pa.Table:
+        self.flight_cursor.execute(f"SELECT * FROM {table if '.' in table else f'd.{table}'}")
+        return self.flight_cursor.fetch_arrow_table()
+
+    def their_table(self, sql: str) -> pa.Table:
+        return self.duck.execute(sql.replace("lake.d.", "")).to_arrow_table()
+
+    def compare(self, run: Run, title: str) -> None:
+        expected = run.expected()
+        self.duck.register("actual", run.actual())
+        self.duck.register("expected", expected)
+        extra, missing = self.theirs("FROM actual EXCEPT ALL FROM expected"), self.theirs("FROM expected EXCEPT ALL FROM actual")
+        if extra or missing or not expected.num_rows:
+            raise ValueError(f"{title}: of {expected.num_rows} rows, only Roost has {extra[:3]}, and only DuckDB has {missing[:3]}")
 
     def load(self, rows: int) -> None:
         self.duck.execute(workloads.sections("ledger")["data"].format(rows=rows))
@@ -105,7 +124,7 @@ class Close:
         return folder
 
     def on_table(self, table: str, ours: Callable[[], object], theirs: Callable[[], object]) -> Run:
-        return Run(ours, theirs, lambda: self.ours(f"SELECT * FROM {table}"), lambda: self.theirs(f"SELECT * FROM {table}"))
+        return Run(ours, theirs, lambda: self.our_table(table), lambda: self.their_table(f"FROM {table}"))
 
     def write(self, step: Write, storage: str, literals: dict[str, object]) -> Run:
         rows = step.rows.format(**literals)
@@ -117,17 +136,25 @@ class Close:
         folder = self.new_folder()
         copy = f"COPY (SELECT *, month(posting_date) AS m FROM ({rows})) TO '{folder}' (FORMAT parquet, COMPRESSION zstd, PARTITION_BY m)"
         return run._replace(duckdb=lambda: self.theirs(copy),
-                            expected=lambda: self.theirs(f"SELECT * EXCLUDE (m) FROM '{folder}/*/*.parquet'"))
+                            expected=lambda: self.their_table(f"SELECT * EXCLUDE (m) FROM '{folder}/*/*.parquet'"))
 
     def change(self, step: Change, storage: str, literals: dict[str, object]) -> Run:
         table = self.new_table(storage, QUARTER_LINES, keyed=True)
         statement = step.statement.format(table=table, **literals)
         return self.on_table(table, lambda: self.ours(statement), lambda: self.theirs(statement))
 
+    def correction(self, step: Correction, storage: str, number: int) -> Run:
+        table = self.new_table(storage, LAST_LINES, keyed=True)
+        documents = self.theirs(f"SELECT document_id FROM {table} WHERE posting_date = '2025-12-31' AND line_no = 1 ORDER BY 1 "
+                                f"LIMIT {step.statements} OFFSET {number}")
+        statements = [step.statement.format(table=table, document=document, amount=f"{100 + 7 * n + number}.25")
+                      for n, (document,) in enumerate(documents)]
+        return self.on_table(table, lambda: list(map(self.ours, statements)), lambda: list(map(self.theirs, statements)))
+
     def question(self, step: Question, storage: str, literals: dict[str, object]) -> Run:
         query = step.query.format(table=self.new_table(storage, QUARTER_LINES) if step.reads_new_table else "", **literals)
         ours, theirs = functools.cache(lambda: self.ours(query)), functools.cache(lambda: self.theirs(query))
-        return Run(ours, theirs, ours, theirs)
+        return Run(ours, theirs, lambda: arrow_table(ours()), lambda: arrow_table(theirs()))
 
     def export(self, step: Export, literals: dict[str, object]) -> Run:
         rows, ours, theirs = step.rows.format(**literals), self.new_folder(), self.new_folder()
@@ -137,17 +164,17 @@ class Close:
             properties, options, reader = "'compression' = 'zstd'", "COMPRESSION zstd", "read_parquet('{}/*')"
         target = f"FILES('path' = '{scan_data.ROOT}/{ours.name}/', 'format' = '{step.file_format}', {properties}, {self.access})"
 
-        def exported() -> list[tuple]:
+        def exported() -> pa.Table:
             pyarrow.fs.copy_files(f"{scan_data.ROOT.removeprefix('s3://')}/{ours.name}", str(ours), source_filesystem=self.store)
-            return self.theirs(f"FROM {reader.format(ours)}")
+            return self.their_table(f"FROM {reader.format(ours)}")
 
         return Run(lambda: self.ours(f"INSERT INTO {target} {rows}"),
                    lambda: self.theirs(f"COPY ({rows}) TO '{theirs}/rows.{step.file_format}' ({options})"),
-                   exported, lambda: self.theirs(f"FROM {reader.format(theirs)}"))
+                   exported, lambda: self.their_table(f"FROM {reader.format(theirs)}"))
 
     def posting(self, step: Posting, variant: str, number: int) -> Run:
         storage, _, interface = variant.partition(", ")
-        table = self.new_table(storage, "SELECT * FROM journal WHERE posting_date >= '2025-12-29'", keyed=True)
+        table = self.new_table(storage, LAST_LINES, keyed=True)
         batches = [[(datetime.date(2025, 12, 31), f"manual-{number}-{batch}", line, f"E{batch:03}", f"A{800 + line % 3200:06}", "CC-000001",
                      "C00", f"V{line}", "GL", decimal.Decimal(line * 37 + number + batch) / 4, f"Accrual {batch}")
                     for line in range(step.rows)] for batch in range(step.batches)]
@@ -177,6 +204,8 @@ class Close:
                 return self.write(step, variant, literals)
             case Change():
                 return self.change(step, variant, literals)
+            case Correction():
+                return self.correction(step, variant, number)
             case Question():
                 return self.question(step, variant, literals)
             case Export():
@@ -204,20 +233,25 @@ def await_idle(engine: Any) -> float:
     raise TimeoutError("Roost's background work did not end")
 
 
-def measure(engine: Any, run: Run, title: str) -> Cost:
-    await_idle(engine)
+def measure(engine: Any, run: Run) -> Cost:
+    """Roost must be idle, and is idle again afterward."""
     began = cpu_seconds(engine)
     run.roost()
     ours = cpu_seconds(engine) - began
     ours += await_idle(engine)
     began = time.process_time()
     run.duckdb()
-    theirs = time.process_time() - began
-    actual, expected = collections.Counter(run.actual()), collections.Counter(run.expected())
-    if actual != expected or not expected:
-        raise ValueError(f"{title}: of {expected.total()} rows, only Roost has {list(actual - expected)[:3]}, "
-                         f"and only DuckDB has {list(expected - actual)[:3]}")
-    return Cost(ours, theirs)
+    return Cost(ours, time.process_time() - began)
+
+
+def measure_runs(close: Close, name: str, variant: str, count: int) -> list[Cost]:
+    """All tables are created first and compared last, so that one wait covers the background work that this causes."""
+    runs = [close.prepare(STEPS[name], variant, number) for number in range(count)]
+    await_idle(close.engine)
+    costs = [measure(close.engine, run) for run in runs]
+    for run in runs:
+        close.compare(run, f"{name} ({variant})")
+    return costs
 
 
 def table_lines(close: Close, args: argparse.Namespace) -> Iterator[str]:
@@ -226,8 +260,7 @@ def table_lines(close: Close, args: argparse.Namespace) -> Iterator[str]:
     ratios, first_ratios = [], []
     for name in args.steps:
         for variant in close.variants(STEPS[name]):
-            first, *later = (measure(close.engine, close.prepare(STEPS[name], variant, number), f"{name} ({variant})")
-                             for number in range(1 + args.runs))
+            first, *later = measure_runs(close, name, variant, 1 + args.runs)
             ours, theirs = map(statistics.median, zip(*later or [first], strict=True))
             ratios.append(statistics.median(cost.roost / cost.duckdb for cost in later or [first]))
             first_ratios.append(first.roost / first.duckdb)

@@ -29,15 +29,20 @@ def insert_text(table: str, rows: Rows) -> str:
     return f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(map(literal, row))})" for row in rows)
 
 
-def senders(stack: contextlib.ExitStack, engine: Any, flight_port: int) -> dict[str, Sender]:
+def flight_cursor_of(stack: contextlib.ExitStack, engine: Any) -> Any:
+    address = f"grpc://127.0.0.1:{engine.conf('fe')['arrow_flight_port']}"
+    link = stack.enter_context(dbapi.connect(address, {"username": "root", "password": ""}, autocommit=True))
+    return stack.enter_context(link.cursor())
+
+
+def senders(stack: contextlib.ExitStack, engine: Any) -> dict[str, Sender]:
     pandas, sqlalchemy, connector = map(importlib.import_module, ("pandas", "sqlalchemy", "mysql.connector"))
     plain = stack.enter_context(engine.connect(database="d")).cursor()
     binary = stack.enter_context(connector.connect(host="127.0.0.1", port=engine.query_port, user="root", database="d", autocommit=True))
     prepared_cursor = binary.cursor(prepared=True)
     pool = sqlalchemy.create_engine(f"mysql+pymysql://root@127.0.0.1:{engine.query_port}/d")
     stack.callback(pool.dispose)
-    link = stack.enter_context(dbapi.connect(f"grpc://127.0.0.1:{flight_port}", {"username": "root", "password": ""}, autocommit=True))
-    flight_cursor = stack.enter_context(link.cursor())
+    flight_cursor = flight_cursor_of(stack, engine)
 
     def text(table: str, rows: Rows) -> None:
         plain.execute(insert_text(table, rows))

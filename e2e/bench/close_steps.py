@@ -8,7 +8,9 @@ MONTH, QUARTER, YEAR = (f"posting_date >= '2025-{month}-01'" for month in ("12",
 KEY = ("posting_date", "document_id", "line_no")
 COLUMNS = (*KEY, "entity_code", "account_code", "cost_center_code", "currency", "vendor_id", "source", "amount", "memo")
 QUARTER_LINES = f"SELECT * FROM journal WHERE {QUARTER}"
+LAST_LINES = "SELECT * FROM journal WHERE posting_date >= '2025-12-29'"
 OTHER_ENTITIES = "entity_code <> '{entity}'"
+SAME_KEY = " AND ".join(f"t.{column} = s.{column}" for column in KEY)
 
 
 class Write(NamedTuple):
@@ -20,6 +22,12 @@ class Write(NamedTuple):
 class Change(NamedTuple):
     """Changes a table that holds QUARTER_LINES."""
     statement: str
+
+
+class Correction(NamedTuple):
+    """Changes one document of the last days in each of several statements. {document} and {amount} differ in each."""
+    statement: str
+    statements: int = 25
 
 
 class Question(NamedTuple):
@@ -38,11 +46,19 @@ class Posting(NamedTuple):
     rows: int  # The rows of each batch.
 
 
-Step = Write | Change | Question | Export | Posting
+Step = Write | Change | Correction | Question | Export | Posting
 
 STEPS: dict[str, Step] = {
     "post": Posting(batches=25, rows=4),
     "upload": Posting(batches=2, rows=5000),
+    "correct": Correction(
+        "UPDATE {table} SET amount = {amount} WHERE posting_date = '2025-12-31' AND document_id = '{document}' AND line_no = 1"),
+    "void": Correction("DELETE FROM {table} WHERE posting_date = '2025-12-31' AND document_id = '{document}'"),
+    "upsert": Correction(
+        "MERGE INTO {table} t USING (SELECT DATE '2025-12-31' AS posting_date, '{document}' AS document_id, 1 AS line_no, "
+        "{amount} AS amount) s "
+        f"ON {SAME_KEY} WHEN MATCHED THEN UPDATE SET amount = s.amount "
+        f"WHEN NOT MATCHED THEN INSERT ({', '.join(KEY)}, amount) VALUES (s.posting_date, s.document_id, s.line_no, s.amount)"),
     "revalue": Write(
         "SELECT max(posting_date) AS posting_date, entity_code, account_code, j.currency, "
         "CAST(round(sum(amount * (ending.rate - posted.rate)), 2) AS DECIMAL(18, 2)) AS gain FROM journal j "
@@ -62,7 +78,7 @@ STEPS: dict[str, Step] = {
     "reverse": Change(f"DELETE FROM {{table}} WHERE {MONTH} AND source = 'ASSETS' AND currency = 'C02' AND {OTHER_ENTITIES}"),
     "merge": Change(
         "MERGE INTO {table} t USING (SELECT * FROM journal WHERE posting_date BETWEEN '2025-09-28' AND '2025-10-03' AND line_no = 1 "
-        f"AND {OTHER_ENTITIES}) s ON {' AND '.join(f't.{column} = s.{column}' for column in KEY)} "
+        f"AND {OTHER_ENTITIES}) s ON {SAME_KEY} "
         "WHEN MATCHED THEN UPDATE SET amount = s.amount + {limit} "
         f"WHEN NOT MATCHED THEN INSERT VALUES ({', '.join(f's.{column}' for column in COLUMNS)})"),
     "next_report": Question(
