@@ -1,5 +1,6 @@
 /* An Iceberg table's metadata: its snapshots, schemas and partition specs (iceberg.apache.org/spec). */
 #include "engine/catalog/lake/lake_priv.h"
+#include "engine/common/formats/field_index.h"
 
 /* jansson has its own limit of depth. */
 static int parse_metadata(struct str text, json_t **ret, struct err *err)
@@ -136,9 +137,9 @@ static json_t *field_of(const json_t *member, const json_t *mapping, int depth)
 
 static json_t *fields_of(const json_t *type, const json_t *mapping, int depth)
 {
-	_cleanup_json_ json_t *all = members(type), *fields = json_array();
+	_cleanup_json_ json_t *all = members(type), *fields = json_array(), *seen = json_object();
 	DATA_EACH(member, all)
-		if (field_by_name(fields, data_text(member, "name")) ||
+		if (!field_index_add(seen, member) ||
 		    json_array_append_new(fields, field_of(member, mapping, depth)) < 0)
 			return NULL;
 	return TAKE_PTR(fields);

@@ -202,9 +202,28 @@ json_t *field_declared(struct str name, const char *type)
 	return field;
 }
 
+/* The numbers usually ascend, so a binary search comes first. */
+static json_t *find_numbered(const json_t *fields, const char *key, int64_t number)
+{
+	size_t low = 0, high = json_array_size(fields);
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+		if (json_integer_value(json_object_get(json_array_get(fields, middle), key)) <
+		    number)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	json_t *field = json_array_get(fields, low);
+	const json_t *found = json_object_get(field, key);
+	return json_is_integer(found) && json_integer_value(found) == number
+	               ? field
+	               : data_find_int(fields, key, number);
+}
+
 json_t *field_by_id(const json_t *fields, int64_t id)
 {
-	return data_find_int(fields, "id", id);
+	return find_numbered(fields, "id", id);
 }
 
 json_t *field_by_name(const json_t *fields, const char *name)
@@ -220,7 +239,7 @@ json_t *field_match(const json_t *of_file, const json_t *wanted)
 	const json_t *first = json_array_get(of_file, 0), *id = json_object_get(wanted, "id");
 	const json_t *names = json_object_get(wanted, "names");
 	if (json_object_get(first, "read_as"))
-		return data_find_int(of_file, "read_as", data_get_int(wanted, "at", -1));
+		return find_numbered(of_file, "read_as", data_get_int(wanted, "at", -1));
 	if (id && json_object_get(first, "id"))
 		return field_by_id(of_file, json_integer_value(id));
 	DATA_EACH(name, names)

@@ -1,4 +1,5 @@
 /* The files of an external table as the parts of one scan: their column maps. */
+#include "engine/common/formats/field_index.h"
 #include "engine/common/formats/field_member.h"
 #include "engine/common/formats/field_merge.h"
 #include "engine/common/rpc.h"
@@ -8,6 +9,7 @@
 struct mapping {
 	struct duck_table *table;
 	const json_t *lake;
+	const json_t *index; /* The index of the lake's fields. */
 	const struct exec_file *file;
 	const struct scan_file *opened;
 	uint64_t schema; /* of that */
@@ -40,7 +42,8 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	}
 	const json_t *wanted = json_array_get(json_object_get(m->table->input, "columns"), i),
 		     *path = json_object_get(wanted, "path"),
-		     *field = field_member_root(field_kids(m->lake), wanted);
+		     *field = field_index_get(m->index,
+	                                      data_text(wanted, path ? "path.of" : "name"));
 	autofree char *constant =
 		field ? duck_lake_at(path, duck_lake_constant(m->lake, m->file, field)) : NULL;
 	if (constant)
@@ -118,8 +121,9 @@ static bool add_column(struct duck_table *table, size_t i)
 
 static int assign_parts(struct duck_table *table, struct scan_part *parts, struct err *err)
 {
-	struct mapping m = { .table = table, .lake = json_object_get(table->input, "lake") };
-	_cleanup_json_ json_t *groups = json_object();
+	const json_t *lake = json_object_get(table->input, "lake");
+	_cleanup_json_ json_t *groups = json_object(), *index = field_index_new(field_kids(lake));
+	struct mapping m = { .table = table, .lake = lake, .index = index };
 	bool scans = true;
 	int rc = 0;
 	for (size_t i = 0; scans && i < table->columns->n; i++)

@@ -7,6 +7,7 @@
 
 #include "engine/cluster/nodes/affinity.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/field_index.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
 #include "engine/planner/placement/owners.h"
@@ -435,9 +436,9 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wante
 	json_object_del(input, "forms");
 	if (t->lake) {
 		json_t *lake = json_copy(t->lake), *fields = json_array();
+		_cleanup_json_ json_t *index = field_index_new(field_kids(t->lake));
 		DATA_EACH(c, columns)
-			json_array_append(fields,
-			                  field_by_name(field_kids(t->lake), ast_str(c, "name")));
+			json_array_append(fields, field_index_get(index, ast_str(c, "name")));
 		json_object_set_new(lake, "fields", fields);
 		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* a task gets those of its files */
 		(void)json_object_del(lake, "spread_bytes");

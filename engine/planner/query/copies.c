@@ -78,9 +78,15 @@ bool plan_keeps_instants(const struct plan_table *t, const json_t *field)
 
 const char *plan_copy_name(const struct plan_table *t, const char *column)
 {
-	DATA_EACH(field, field_kids(t->lake))
+	const json_t *fields = field_kids(t->lake);
+	/* The copies follow all of the table's own fields. */
+	for (size_t i = json_array_size(fields); i-- > 0;) {
+		const json_t *field = json_array_get(fields, i);
+		if (!json_object_get(field, "copy_of"))
+			break;
 		if (data_is(field, "copy_of", column))
 			return data_text(field, "name");
+	}
 	return column;
 }
 

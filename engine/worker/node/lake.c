@@ -6,6 +6,7 @@
 
 #include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/field_index.h"
 #include "engine/worker/node/download.h"
 #include "engine/worker/node/jdbc.h"
 #include "engine/worker/node/queue.h"
@@ -141,10 +142,11 @@ static int pin(struct get *g, const json_t *object, bool whole, const json_t *co
 
 static void add_read(const json_t *all, const json_t *wanted, json_t *read)
 {
+	_cleanup_json_ json_t *seen = field_index_new(read);
 	DATA_EACH(field, wanted) {
 		json_t *found =
 			data_get_bool(field, "partition", false) ? NULL : field_match(all, field);
-		if (found && !field_by_name(read, data_text(found, "name"))) {
+		if (found && field_index_add(seen, found)) {
 			json_t *copy = json_copy(found);
 			json_object_set(copy, "read_as", json_object_get(field, "at"));
 			if (data_is(found, "type", data_text(field, "type")))

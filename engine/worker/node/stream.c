@@ -125,12 +125,13 @@ static struct file *file_new(const struct node_object *o, struct store_cached *s
 	return f;
 }
 
-static bool has_column(const json_t *columns, const char *name)
+/* Returns {name: true}. */
+static json_t *names_of(const json_t *columns)
 {
+	json_t *names = json_object();
 	DATA_EACH(column, columns)
-		if (data_is(column, "name", name))
-			return true;
-	return false;
+		json_object_set_new(names, data_text(column, "name"), json_true());
+	return names;
 }
 
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub)
@@ -151,15 +152,18 @@ void node_stream_add_opened(struct node_stream *s, const struct node_object *o,
 		vec_push(&s->files, f);
 		map_put(s->by_stub, store_cached_file(stub), f);
 	}
+	_cleanup_json_ json_t *listed = names_of(f->lacking);
 	DATA_EACH(column, columns) {
 		const char *name = data_text(column, "name");
 		vec_push(&s->subjects,
 		         store_demand_subject(store_cached_file(stub), exec_column_hash(name)));
 		if (f->bytes >= TINY_BYTES &&
-		    node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
+		    node_stub_use_column(n->cache, stub, name, s->ctx->id.query)) {
 			cached = true;
-		else if (!has_column(f->lacking, name))
+		} else if (!json_object_get(listed, name)) {
+			json_object_set_new(listed, name, json_true());
 			json_array_append(f->lacking, column);
+		}
 	}
 	pthread_mutex_unlock(&s->lock);
 	n->count.columns_read += cached;
