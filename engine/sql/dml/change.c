@@ -43,13 +43,6 @@ void sql_change_clear(struct sql_change *c)
 	*c = (struct sql_change){ 0 };
 }
 
-bool sql_change_is_by_key(const struct meta_table *t)
-{
-	/* An older table may have a column with the name that marks tombstones. */
-	return (t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE) &&
-	       !meta_table_column(t, "__op");
-}
-
 /* == small trees ============================================================================================= */
 static json_t *not_null(json_t *e)
 {
@@ -197,8 +190,12 @@ static json_t *with_entries(const struct builder *b, json_t *node, bool numbers_
 static json_t *old_columns(const struct builder *b)
 {
 	json_t *items = json_array();
-	for (size_t i = 0; i < b->t->n_columns; i++)
-		json_array_append_new(items, target_column(b, b->t->columns[i].name));
+	for (size_t i = 0; i < b->t->n_columns; i++) {
+		const struct meta_column *c = &b->t->columns[i];
+		const bool is_needed = c->key || !sql_change_overwrites(b->c, i);
+		json_array_append_new(items,
+		                      is_needed ? target_column(b, c->name) : ast_new_null());
+	}
 	return items;
 }
 
@@ -465,6 +462,8 @@ static void build(const struct builder *b)
 {
 	struct sql_change *c = b->c;
 	bool moves = json_array_size(b->moving), keyed = b->t->keys_type != META_KEYS_DUPLICATE;
+	if ((b->s->marks || c->by_key) && !b->deletes && !moves)
+		c->assigning_clauses = json_array_size(b->clauses);
 	if (b->s->marks) {
 		c->marking = b->deletes && !b->merges ? SQL_MARKS_ONLY : SQL_MARKS_ROWS;
 		c->direct = !b->joins;

@@ -42,11 +42,15 @@ struct sql_change { /* starts zeroed */
 	bool single_node; /* `rows` numbers the target's rows and reads them twice */
 	bool ordered;     /* two of its rows may have the same key, and the changed one must win */
 	bool inserts, moves_partitions;
+	/* If each row of `rows` gets the values of a clause, the number of clauses; otherwise 0. */
+	size_t assigning_clauses;
 	/* Set by the caller, for sql_change_shape(): */
 	const struct sql_session *session;
 	bool lenient;
 };
 void sql_change_clear(struct sql_change *c);
+/* change_columns.c. Whether every row gets a new value in the column, so that the old one is not needed. */
+bool sql_change_overwrites(const struct sql_change *c, size_t column);
 
 struct sql_change_source {
 	const json_t *statement; /* of qp_parse_change() */

@@ -25,7 +25,7 @@ static json_t *is_action(json_t *action, int which)
 /* A value is computed and checked only for the rows of its clause. */
 static void guard_values(const struct sql_change *c, json_t *items, size_t n_columns)
 {
-	for (size_t i = 0; i < c->values.n; i++) {
+	for (size_t i = 0; c->assigning_clauses != 1 && i < c->values.n; i++) {
 		size_t at = n_columns + 1 + i;
 		json_t *value = json_incref(json_array_get(items, at));
 		autofree char *alias = xstrdup(ast_str(value, "alias"));
@@ -50,12 +50,17 @@ static void drop_check(struct plan_query *q, const struct plan_target *t)
 	                             t->name));
 }
 
-static bool is_assigned(const struct sql_change *c, size_t column)
+static size_t count_assignments(const struct sql_change *c, size_t column)
 {
+	size_t n = 0;
 	for (size_t i = 0; i < c->values.n; i++)
-		if (c->values.v[i].column == column)
-			return true;
-	return false;
+		n += c->values.v[i].column == column;
+	return n;
+}
+
+bool sql_change_overwrites(const struct sql_change *c, size_t column)
+{
+	return c->assigning_clauses && count_assignments(c, column) == c->assigning_clauses;
 }
 
 static void convert(const struct sql_change *c, struct plan_query *q, const json_t *columns)
@@ -72,7 +77,7 @@ static void convert(const struct sql_change *c, struct plan_query *q, const json
 	for (size_t i = 0; c->lenient && q->types && i < all; i++)
 		drop_check(q, &targets[i]);
 	for (size_t i = 0; i < n; i++)
-		if (!c->direct || !is_assigned(c, i))
+		if (!c->direct || !count_assignments(c, i))
 			sql_copy_column(q, &targets[i], i);
 	sql_quote_rejected(c->session, q, targets, all);
 	sql_count_losses(c->session, q, targets, all, c->lenient);
@@ -84,7 +89,7 @@ static void convert(const struct sql_change *c, struct plan_query *q, const json
 
 static json_t *final_value(const struct sql_change *c, size_t column, size_t n_columns)
 {
-	json_t *checks = json_array();
+	_cleanup_json_ json_t *checks = json_array();
 	for (size_t i = 0; i < c->values.n; i++)
 		if (c->values.v[i].column == column)
 			json_array_append_new(
@@ -92,12 +97,17 @@ static json_t *final_value(const struct sql_change *c, size_t column, size_t n_c
 				json_pack("{s:o, s:o}", "when_expr",
 			                  is_action(converted(n_columns), c->values.v[i].action),
 			                  "then_expr", converted(n_columns + 1 + i)));
-	if (!json_array_size(checks)) {
-		json_decref(checks);
-		return converted(column);
+	json_t *otherwise = NULL;
+	if (sql_change_overwrites(c, column)) {
+		otherwise = json_incref(data_get(checks, "0.then_expr"));
+		json_array_remove(checks, 0);
+	} else {
+		otherwise = converted(column);
 	}
-	json_t *choice = ast_new_case(json_null(), json_null(), converted(column));
-	json_object_set_new(choice, "case_checks", checks);
+	if (!json_array_size(checks))
+		return otherwise;
+	json_t *choice = ast_new_case(json_null(), json_null(), otherwise);
+	json_object_set(choice, "case_checks", checks);
 	return choice;
 }
 

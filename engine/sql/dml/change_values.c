@@ -149,6 +149,13 @@ int sql_change_values(const struct sql_change_source *s, const json_t *clause, j
 	return 0;
 }
 
+bool sql_change_is_by_key(const struct meta_table *t)
+{
+	/* An older table may have a column with the name that marks tombstones. */
+	return (t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE) &&
+	       !meta_table_column(t, "__op");
+}
+
 const json_t *sql_change_stated_id(const json_t *clause, const struct meta_table *t)
 {
 	DATA_EACH(value, json_object_get(clause, "values")) {
