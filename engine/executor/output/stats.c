@@ -8,14 +8,13 @@
 #include <sys/stat.h>
 
 #include "engine/executor/output/output.h"
+#include "engine/executor/output/stats_small.h"
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/output/stats.h"
 #include "engine/common/colstats/colstats.h"
 #include "lib/data/json.h"
 
 enum { HALF_ROWS = 15 * SEGMENT_GROUP_ROWS, EXTERNAL_HALF_ROWS = HALF_ROWS / 4, SAMPLE_TRIES = 4 };
-/* The sample is sorted in memory, where whole strings of a megabyte would starve the queries. */
-enum { SAMPLE_STRING_MAX = 1024 };
 
 /* == roost_ndv(hash): a sketch as text ======================================================================== */
 static idx_t ndv_size(duckdb_function_info info)
@@ -276,7 +275,8 @@ static int bound_fixed_columns(struct look *l, struct err *err)
 	return 0;
 }
 
-/* In random order, so that the first rows are a sample too. The filter leaves few rows to sort, but more than are wanted. */
+/* In random order, so that the first rows are a sample too. The filter leaves few rows to sort, but more than are wanted.
+ * Whole strings of a megabyte would take the queries' memory in that sort. */
 static char *sample_query(const struct look *l, int64_t rows)
 {
 	struct buf sql = BUF_INIT(DUCK_SQL_MAX);
@@ -286,7 +286,7 @@ static char *sample_query(const struct look *l, int64_t rows)
 		if (type == XCHG_VARCHAR || type == XCHG_BLOB)
 			(void)buf_addf(&sql, "%s(c%zu, 1, %d) AS ",
 			               type == XCHG_BLOB ? "array_slice" : "substring", i,
-			               SAMPLE_STRING_MAX);
+			               DUCK_STATS_STRING_MAX);
 		else
 			(void)buf_addf(&sql, "c%zu AS ", i);
 		duck_ident(&sql, l->columns->v[i].name);
@@ -315,6 +315,31 @@ static int sample(struct look *l, const json_t *output, struct err *err)
 	return 0;
 }
 
+static int look_with_queries(struct look *l, const json_t *output, struct err *err)
+{
+	const uint64_t half_rows = l->bounded ? HALF_ROWS : EXTERNAL_HALF_ROWS;
+	int rc = 0;
+	for (unsigned half = 0; rc == 0 && half < 2; half++) {
+		pick_rows(l, half_rows, half);
+		rc = look_half(l, err);
+	}
+	if (rc == 0 && l->bounded)
+		rc = bound_fixed_columns(l, err);
+	pick_rows(l, l->seen < l->rows ? 2 * half_rows : 0, 0);
+	return rc == 0 && l->rows ? sample(l, output, err) : rc;
+}
+
+static int look_directly(struct look *l, const json_t *output, struct err *err)
+{
+	const struct duck_stats_request request = { l->input->source, l->columns,
+		                                    data_get_str(output, "path"), l->bounded };
+	if (!request.source || !l->input->direct || !request.sample_path)
+		return DUCK_STATS_DECLINED;
+	const int rc = duck_stats_small(&request, l->made, err);
+	l->seen = rc == 0 ? l->rows : 0;
+	return rc;
+}
+
 int duck_output_stats(struct duck_task *t, const json_t *request, json_t *reply, struct err *err)
 {
 	_cleanup_columns_ struct duck_columns columns = { 0 };
@@ -336,16 +361,10 @@ int duck_output_stats(struct duck_task *t, const json_t *request, json_t *reply,
 		(void)json_array_append_new(l.made, c);
 	}
 	rc = open_file(&l, err);
-	const uint64_t half_rows = l.bounded ? HALF_ROWS : EXTERNAL_HALF_ROWS;
-	for (unsigned half = 0; rc == 0 && half < 2; half++) {
-		pick_rows(&l, half_rows, half);
-		rc = look_half(&l, err);
-	}
-	if (rc == 0 && l.bounded)
-		rc = bound_fixed_columns(&l, err);
-	pick_rows(&l, l.seen < l.rows ? 2 * half_rows : 0, 0);
-	if (rc == 0 && l.rows)
-		rc = sample(&l, data_get(request, "output"), err);
+	if (rc == 0)
+		rc = look_directly(&l, data_get(request, "output"), err);
+	if (rc == DUCK_STATS_DECLINED)
+		rc = look_with_queries(&l, data_get(request, "output"), err);
 	if (rc < 0)
 		return rc;
 	(void)json_object_set_new(reply, "rows", json_integer((json_int_t)l.rows));

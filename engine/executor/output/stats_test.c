@@ -226,6 +226,57 @@ static void long_strings_are_cut_in_the_sample(void **state)
 	assert_true(t->sample.len < 10000);
 }
 
+/* A DOUBLE column leaves the whole file to DuckDB. */
+static void small_files_have_the_statistics_of_duckdb(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "BOOLEAN", "i % 3 = 0" },
+		{ "TINYINT", "i % 200 - 100" },
+		{ "SMALLINT", "i % 999 - 500" },
+		{ "INTEGER", "i * 1000 - 7777" },
+		{ "BIGINT", "(i - 50) * 12345678901" },
+		{ "HUGEINT", "(i - 50) * 123456789012345678901234567" },
+		{ "DECIMAL(4,2)", "(i % 90 - 45) * 0.01" },
+		{ "DECIMAL(9,0)", "i - 9" },
+		{ "DECIMAL(18,4)", "(i - 70) * 1.0025" },
+		{ "DECIMAL(38,3)", "(i - 2) * 1234567890123456789012.5" },
+		{ "DATE", "DATE '1969-12-01' + CAST(i AS INTEGER)" },
+		{ "TIMESTAMP", "TIMESTAMP '1969-12-31 23:59:50' + to_milliseconds(i * 250)" },
+		{ "VARCHAR", "repeat('ö', i % 90) || repeat('z', i % 7)" },
+		{ "VARCHAR", "CAST(NULL AS VARCHAR)" },
+	};
+	enum { MANY_ROWS = 20000, FEW_ROWS = 100 };
+	(void)state;
+	_cleanup_buf_ struct buf items = BUF_INIT(DUCK_SQL_MAX);
+	_cleanup_buf_ struct buf types = BUF_INIT(DUCK_SQL_MAX);
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		(void)buf_addf(&items, "%sif(i %% 11 = 0, NULL, %s)", i ? ", " : "", cases[i][1]);
+		(void)buf_addf(&types, "%s{\"name\":\"c%zu\",\"type\":\"%s\"}", i ? "," : "", i,
+		               cases[i][0]);
+	}
+	for (int run = 0; run < 4; run++) {
+		const int rows = run < 2 ? FEW_ROWS : MANY_ROWS;
+		autofree char *sql = xasprintf("SELECT %s FROM range(%d) r(i)", items.p, rows);
+		autofree char *more = xasprintf("SELECT %s, 1 FROM range(%d) r(i)", items.p, rows);
+		autofree char *columns = xasprintf("[%s]", types.p);
+		autofree char *with_double =
+			xasprintf("[%s,{\"name\":\"d\",\"type\":\"DOUBLE\"}]", types.p);
+		_cleanup_(colstats_freep) struct colstats *direct =
+			colstats_of(sql, run % 2, columns);
+		_cleanup_(colstats_freep) struct colstats *general =
+			colstats_of(more, run % 2, with_double);
+		_cleanup_json_ json_t *actual = colstats_json(direct);
+		_cleanup_json_ json_t *expected = colstats_json(general);
+		assert_int_equal(direct->seen, general->seen);
+		assert_int_equal(sample_rows(direct), sample_rows(general));
+		DATA_EACH(column, json_object_get(actual, "columns"))
+			if (!json_equal(column, json_array_get(json_object_get(expected, "columns"),
+			                                       column_at)))
+				fail_msg("run %d: the statistics of %s differ", run,
+				         cases[column_at][0]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -234,6 +285,7 @@ int main(void)
 		cmocka_unit_test(bounds_are_exact_for_each_type),
 		cmocka_unit_test(no_rows_and_nothing_but_null),
 		cmocka_unit_test(wide_rows_give_a_smaller_sample),
+		cmocka_unit_test(small_files_have_the_statistics_of_duckdb),
 		cmocka_unit_test(long_strings_are_cut_in_the_sample),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);

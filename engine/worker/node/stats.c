@@ -5,6 +5,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -76,6 +77,22 @@ static bool load(const struct data_file *p, struct colstats **ret)
 	return true;
 }
 
+/* The file is not synced: one that a crash has damaged fails its checksum, and is made again. */
+static int write_unsynced(const char *path, const struct buf *bytes, struct err *err)
+{
+	autofree char *temporary = xasprintf("%s.tmp", path);
+	_cleanup_(fd_closep) int fd =
+		open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+	if (fd < 0)
+		return err_errno(err, "could not create %s", temporary);
+	int rc = fd_write_all(fd, bytes->p, bytes->len, err);
+	if (rc == 0 && rename(temporary, path) < 0)
+		rc = err_errno(err, "could not rename %s", temporary);
+	if (rc < 0)
+		(void)unlink(temporary);
+	return rc;
+}
+
 /* Without it the next one who asks waits longer: no reason to fail. */
 static void keep(const struct data_file *p, const struct colstats *t)
 {
@@ -86,7 +103,7 @@ static void keep(const struct data_file *p, const struct colstats *t)
 	if (rc == 0)
 		rc = fd_mkdir_p(p->dir, 0700, &err);
 	if (rc == 0)
-		rc = fd_write_file(path, bytes.p, bytes.len, 0600, &err);
+		rc = write_unsynced(path, &bytes, &err);
 	if (rc < 0)
 		log_warn("file=%s cannot be kept: %s", path, err.msg);
 }

@@ -1,0 +1,28 @@
+/* Computes the statistics and the sample of a small file without DuckDB, whose planning would take ten times as long as the work.
+ *
+ * The hashes and the texts of the bounds are DuckDB's, so the results merge with those of stats.c. Thread: the task's. */
+#ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_SMALL_H
+#define ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_SMALL_H
+
+#include <jansson.h>
+
+#include "engine/executor/scan/source.h"
+#include "engine/executor/types/types.h"
+
+enum {
+	DUCK_STATS_STRING_MAX = 1024
+}; /* The number of characters that a sample keeps of a string. */
+enum { DUCK_STATS_DECLINED = 1 };
+
+struct duck_stats_request {
+	struct scan_source *source; /* It begins with `columns`, and has all of the file's units. */
+	const struct duck_columns *columns;
+	const char *sample_path;
+	bool has_bounds;
+};
+
+/* Sets nulls, ndv, min and max in each item of `described`, and writes the sample. Returns DUCK_STATS_DECLINED, and changes nothing, if
+ * the file is too large or has a type or a value that only DuckDB can describe. */
+int duck_stats_small(const struct duck_stats_request *request, json_t *described, struct err *err);
+
+#endif
