@@ -335,10 +335,12 @@ static int send_prepared(struct wire_conn *c, const struct wire_stmt *s)
 	(void)buf_addle(&c->io.out, 0, 1);
 	(void)buf_addle(&c->io.out, 0, 2);
 	int rc = wire_end(&c->io, NULL);
+	_cleanup_buf_ struct buf parameter = BUF_INIT(WIRE_PACKET_MAX);
+	wire_put_column(&parameter, &(struct sql_column){ .name = "?", .type = SQL_TYPE_VARCHAR },
+	                false);
 	for (size_t i = 0; rc == 0 && i < s->n_params; i++) {
-		struct sql_column column = { .name = "?", .type = SQL_TYPE_VARCHAR };
 		wire_begin(&c->io);
-		wire_put_column(&c->io.out, &column, false);
+		(void)buf_add(&c->io.out, parameter.p, parameter.len);
 		rc = wire_end(&c->io, NULL);
 	}
 	if (rc == 0 && s->n_params)

@@ -51,11 +51,12 @@ int wire_stmt_new(struct str sql, uint32_t id, struct wire_stmt **ret, struct er
 	bool query = false;
 	for (bool plain = false; (rc = sql_lex_next(&lx, &t, err)) == 0 && t.kind != SQL_TOK_END;
 	     plain = precedes_string(&t)) {
-		query |= str_caseeqs(t.text, "SELECT") || str_caseeqs(t.text, "UPDATE") ||
-		         str_caseeqs(t.text, "DELETE");
-		if (t.kind == SQL_TOK_WORD)
+		if (t.kind == SQL_TOK_WORD) {
+			query |= str_caseeqs(t.text, "SELECT") || str_caseeqs(t.text, "UPDATE") ||
+			         str_caseeqs(t.text, "DELETE");
 			limit = str_caseeqs(t.text, "LIMIT") ||
 			        (limit && str_caseeqs(t.text, "OFFSET"));
+		}
 		if (t.kind != SQL_TOK_PARAM)
 			continue;
 		vec_push(&params, (struct wire_param){ .at = t.at,
