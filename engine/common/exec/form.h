@@ -8,9 +8,11 @@
  *                    where: [{at: SPAN, filter: FILTER?}…]? (the conjuncts there that read only this input),
  *                    join: SPAN? (the INNER or SEMI JOIN with it, up to the end of its ON)}}?,
  *    filters: text? (a shorter statement with the same filters on the inputs, which is only planned),
+ *    literals: [LITERAL…]? (constants of a write that parameters may replace),
  *    partials: {name: [role…]}? (an exchange input of partial aggregates that may be merged first: exchange/partials.h),
  *    top: {input, key (a column's alias), descending, nulls_first, rows}? (the statement returns the first rows of one scan)}
  *   SPAN: [first byte, end) of sql.
+ *   LITERAL: {kind, text (as in the tree), at: [SPAN…]}.
  *   FILTER: {op: "and" or "or", args: [FILTER…]}, or of the input's column at a position:
  *    {op: "null" or "not null", column}, {op: "in" or "not in", column, type, values: [text…]},
  *    {op: "like" or "not like", column, parts: [the text before, between and after the % signs; at least two, and no inner one empty]},

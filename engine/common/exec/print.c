@@ -270,6 +270,11 @@ char *exec_print(const json_t *ast, const json_t *tables)
 	return print_statement(&(struct exec_printer){ .tables = tables }, ast);
 }
 
+char *exec_print_with_literals(const json_t *ast, json_t *literals)
+{
+	return print_statement(&(struct exec_printer){ .literals = literals }, ast);
+}
+
 json_t *exec_print_parts(const json_t *ast, const char *key)
 {
 	_cleanup_json_ json_t *parts = json_array();

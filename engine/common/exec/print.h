@@ -10,6 +10,8 @@
 
 /* tables: {name: the table that is read under that alias}, or NULL. The caller owns the text; NULL: declined. */
 char *exec_print(const json_t *ast, const json_t *tables);
+/* The same without tables. Appends to `literals` the LITERALs (form.h) that parameters can replace. */
+char *exec_print_with_literals(const json_t *ast, json_t *literals);
 /* The same as an array of texts. A constant that has the member `key` is not printed: that member stands between them. */
 json_t *exec_print_parts(const json_t *ast, const char *key);
 

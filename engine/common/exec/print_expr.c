@@ -42,6 +42,40 @@ static void print_column(struct exec_printer *p, const json_t *e)
 	}
 }
 
+/* Elsewhere a constant can be syntax: a position in ORDER BY, a type's precision, or the digits of a negative number. */
+static bool is_plain_value(const json_t *e, const json_t *parent)
+{
+	if (*text_of(e, "alias"))
+		return !parent || is(parent, "class", "SUBQUERY");
+	/* An integer literal takes the type of the other operand, and a parameter does not. */
+	if (is(parent, "class", "FUNCTION"))
+		return json_is_true(get(parent, "is_operator")) &&
+		       data_get(parent, "arguments.1") && !data_is(e, "literal.kind", "INTEGER");
+	return is(parent, "class", "COMPARISON") || is(parent, "class", "BETWEEN") ||
+	       is(parent, "class", "CAST") || is(parent, "type", "COMPARE_IN") ||
+	       is(parent, "type", "COMPARE_NOT_IN");
+}
+
+/* Equal literals share an entry, so that an expression still matches its repetition in GROUP BY. */
+static void note_literal(struct exec_printer *p, const json_t *literal, size_t at)
+{
+	enum { LITERALS_MAX = 64, LITERAL_BYTES_MAX = 1024 };
+	json_t *entry = NULL;
+	DATA_EACH(known, p->literals)
+		if (json_equal(get(known, "text"), get(literal, "text")) &&
+		    json_equal(get(known, "kind"), get(literal, "kind")))
+			entry = known;
+	if (!entry && json_array_size(p->literals) < LITERALS_MAX &&
+	    p->out.len - at <= LITERAL_BYTES_MAX) {
+		entry = json_pack("{s:O, s:O, s:[]}", "kind", get(literal, "kind"), "text",
+		                  get(literal, "text"), "at");
+		(void)json_array_append_new(p->literals, entry);
+	}
+	if (entry)
+		json_array_append_new(json_object_get(entry, "at"),
+		                      json_pack("[I,I]", (json_int_t)at, (json_int_t)p->out.len));
+}
+
 static void print_constant(struct exec_printer *p, const json_t *e)
 {
 	static const struct exec_spelling truths[] = { { "true", "true" },
@@ -49,6 +83,7 @@ static void print_constant(struct exec_printer *p, const json_t *e)
 		                                       { 0 } };
 	const json_t *literal = get(e, "literal");
 	const struct str text = data_str(get(literal, "text"));
+	const size_t at = p->out.len;
 	p->declined |= strlen(text.p) != text.len;
 	if (p->key && get(e, p->key)) {
 		p->declined |= p->out.overflow ||
@@ -65,7 +100,10 @@ static void print_constant(struct exec_printer *p, const json_t *e)
 	} else {
 		p->declined |= !is(literal, "kind", "NULL_LITERAL");
 		put(p, "NULL");
+		return;
 	}
+	if (p->literals && is_plain_value(e, p->parent))
+		note_literal(p, literal, at);
 }
 
 static void print_parameter(struct exec_printer *p, const json_t *e)
@@ -360,7 +398,10 @@ static void print_ranked(struct exec_printer *p, const json_t *e, enum rank leas
 			continue;
 		const bool enclosed = (c->rank_of ? c->rank_of(e) : c->rank) < least;
 		put(p, enclosed ? "(" : "");
+		const json_t *parent = p->parent;
+		p->parent = c->print == print_constant ? parent : e;
 		c->print(p, e);
+		p->parent = parent;
 		put(p, enclosed ? ")" : "");
 		return;
 	}

@@ -12,6 +12,8 @@ struct exec_printer {
 	const json_t *tables;
 	const char *key;
 	json_t *parts;
+	json_t *literals;     /* The LITERALs so far, or NULL if they are not wanted. */
+	const json_t *parent; /* The expression whose operands are being printed, or NULL. */
 	bool declined;
 };
 typedef void exec_print_fn(struct exec_printer *p, const json_t *node);

@@ -4,6 +4,7 @@
 
 #include "engine/executor/db/db.h"
 #include "engine/executor/db/emit.h"
+#include "engine/executor/db/parameters.h"
 #include "engine/executor/db/parsed.h"
 #include "engine/executor/types/convert.h"
 #include "engine/executor/types/schema.h"
@@ -56,10 +57,22 @@ static int parse(struct duck_session *s, const char *sql, struct call *c, struct
 	return 0;
 }
 
+static bool execute(struct duck_session *s, struct call *c)
+{
+	const duckdb_value *values = &c->parameter;
+	size_t n = c->parameter != NULL;
+	idx_t wanted = 0;
+	if (duckdb_v2_sql_statement_get_parameter_count(c->statement, &wanted, &c->error))
+		return false;
+	if (wanted && !c->parameter)
+		values = duck_parameters_get(&n);
+	return !duckdb_v2_statement_execute((duckdb_v2_connection_handle)s->con, c->statement, NULL,
+	                                    (const duckdb_v2_value_handle *)values, n, &c->result,
+	                                    &c->error);
+}
+
 static int start_once(struct duck_session *s, const char *sql, struct call *c, struct err *err)
 {
-	duckdb_v2_connection_handle con = (duckdb_v2_connection_handle)s->con;
-	duckdb_v2_value_handle parameter = (duckdb_v2_value_handle)c->parameter;
 	c->statement = duck_parsed_take(s->duck->parsed, sql);
 	int rc = c->statement ? 0 : parse(s, sql, c, err);
 	if (rc < 0)
@@ -67,8 +80,7 @@ static int start_once(struct duck_session *s, const char *sql, struct call *c, s
 	/* A small query must not wait for the planning of another. */
 	if (!c->to || s->faults || atomic_load(&s->cancelled))
 		rc = duck_session_ready(s, err);
-	if (rc == 0 && duckdb_v2_statement_execute(con, c->statement, NULL, &parameter,
-	                                           parameter != NULL, &c->result, &c->error))
+	if (rc == 0 && !execute(s, c))
 		rc = failed(s, c, err);
 	duck_parsed_put(s->duck->parsed, sql, TAKE_PTR(c->statement));
 	return rc;

@@ -8,6 +8,7 @@
 #include <zlib.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/db/parameters.h"
 #include "engine/executor/functions/values.h"
 #include "engine/executor/output/output.h"
 #include "engine/executor/output/positions.h"
@@ -28,6 +29,7 @@ struct file {
 
 struct marks {
 	char token[TOKEN_LEN + 1];
+	char *argument; /* The SQL for the token. */
 	pthread_mutex_t lock;
 	VEC(struct file) files; /* by number */
 	uint64_t marked, dropped;
@@ -42,6 +44,11 @@ static struct {
 static void marks_open(struct marks *m)
 {
 	fd_random_hex(m->token, TOKEN_LEN / 2);
+	size_t parameters = 0;
+	(void)duck_parameters_get(&parameters);
+	/* A statement with parameters has the same text in each run, which the token must not change. */
+	m->argument = parameters ? xasprintf("$%zu", duck_parameters_add_string(m->token))
+	                         : xasprintf("'%s'", m->token);
 	pthread_mutex_lock(&registry.lock);
 	registry.open = registry.open ? registry.open : map_new(NULL);
 	map_put(registry.open, m->token, m);
@@ -56,6 +63,7 @@ static void marks_close(struct marks *m)
 	for (size_t i = 0; i < m->files.n; i++)
 		roaring_bitmap_free(m->files.v[i].rows);
 	vec_free(&m->files);
+	free(m->argument);
 }
 
 static struct marks *marks_named(struct str name)
@@ -215,8 +223,8 @@ static int write_vectors(struct duck_task *t, const struct marks *m, const json_
 static int mark_all(struct duck_task *t, const struct marks *m, struct err *err)
 {
 	autofree char *result = NULL, *sql = xasprintf("SELECT count(" FUNCTION
-	                                               "('%s', r, true)) FROM (%s\n) AS f(r)",
-	                                               m->token, t->fragment);
+	                                               "(%s, r, true)) FROM (%s\n) AS f(r)",
+	                                               m->argument, t->fragment);
 	int64_t rows = 0;
 	int rc = duck_value(&t->session, sql, &result, err);
 	return rc < 0 || (str_to_i64(str_of(result), &rows) == 0 && (uint64_t)rows == m->marked)
@@ -240,9 +248,9 @@ static int write_rows(struct duck_task *t, const struct marks *m, const json_t *
 	}
 	autofree char *fragment = t->fragment;
 	t->fragment = xasprintf("SELECT %s FROM (SELECT *, " FUNCTION
-	                        "('%s', r, op IS NOT DISTINCT FROM 1) AS written "
+	                        "(%s, r, op IS NOT DISTINCT FROM 1) AS written "
 	                        "FROM (%s\n) AS f(%s, r, op)) WHERE written",
-	                        buf_cstr(&names), m->token, fragment, buf_cstr(&names));
+	                        buf_cstr(&names), m->argument, fragment, buf_cstr(&names));
 	t->is_query = true;
 	return (data_is(output, "kind", "tablets") ? duck_output_tablets
 	                                           : duck_output_objects)(t, rest, reply, err);

@@ -9,6 +9,8 @@
 int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
+/* Whether the output's statements may have parameters (db/parameters.h). DuckDB's COPY is prepared, so it may not. */
+bool duck_output_takes_parameters(const json_t *output);
 
 /* Sums rows and bytes of the list into the answer and hands it the list. */
 void duck_output_total(json_t *reply, const char *name, json_t *list /* stolen */);

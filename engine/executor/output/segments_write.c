@@ -2,10 +2,12 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "engine/executor/db/losses.h"
 #include "engine/executor/memtable/memtable.h"
 #include "engine/executor/input/prepared.h"
 #include "engine/executor/output/output.h"
 #include "engine/executor/output/partition.h"
+#include "engine/executor/output/repeats.h"
 #include "engine/executor/output/stage.h"
 #include "engine/executor/input/segments.h"
 #include "engine/common/segment/compression.h"
@@ -26,11 +28,15 @@ struct writing {
 	VEC(size_t) sort;
 	json_t *described; /* owns the columns' type names */
 	struct memtable *memtable;
+	struct duck_repeats *repeats; /* If it is set, the rows must not repeat a key. */
 };
+
+enum { REPEATED_KEYS = 1 };
 
 static void writing_clear(struct writing *w)
 {
 	memtable_freep(&w->memtable);
+	duck_repeats_freep(&w->repeats);
 	json_decref(w->described);
 	vec_free(&w->sort);
 	free(w->columns);
@@ -83,17 +89,57 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 
 static int add_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 {
-	return memtable_add(arg, rows, n, err);
+	const struct writing *w = arg;
+	if (w->repeats)
+		duck_repeats_add(w->repeats, rows, n);
+	return memtable_add(w->memtable, rows, n, err);
 }
 
 static int write_rows(struct writing *w, struct duck_task *t, const struct buf *sql,
                       struct err *err)
 {
 	w->memtable = memtable_new(&w->config);
-	struct duck_emit e = { .arg = w->memtable, .take_vector = add_rows };
+	struct duck_emit e = { .arg = w, .take_vector = add_rows };
 	int rc = sql->overflow ? err_set(err, -E2BIG, "the statement is too large")
 	                       : duck_prepared_emit(t, buf_cstr(sql), &e, err);
-	return rc < 0 ? rc : memtable_finish(w->memtable, err);
+	if (rc < 0)
+		return rc;
+	return w->repeats && duck_repeats_found(w->repeats) ? REPEATED_KEYS
+	                                                    : memtable_finish(w->memtable, err);
+}
+
+static int write_buckets(struct writing *w, const struct duck_stage *s, int64_t buckets,
+                         struct err *err)
+{
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	const int rc = duck_stage_select(s, buckets, &sql, err);
+	return rc < 0 ? rc : write_rows(w, s->t, &sql, err);
+}
+
+/* Writes a small load as if its keys were unique. After REPEATED_KEYS nothing is written, and the load must be read again. */
+static int write_unmerged(struct writing *w, const struct duck_stage *s, int64_t buckets,
+                          struct err *err)
+{
+	enum { SMALL_LOAD_BYTES = 1 << 20 };
+	const struct duck_task *t = s->t;
+	json_t *merge = json_object_get(s->output, "merge");
+	if (!merge || json_object_get(merge, "how") || data_get_bool(merge, "unique", false) ||
+	    !t->loads || t->imports || t->inputs.n != 1 || t->input_bytes > SMALL_LOAD_BYTES)
+		return REPEATED_KEYS;
+	w->repeats = duck_repeats_new(s->columns, json_object_get(merge, "keys"));
+	if (!w->repeats)
+		return REPEATED_KEYS;
+	_cleanup_json_ json_t *output = json_copy((json_t *)s->output);
+	(void)json_object_del(output, "merge");
+	const int rc =
+		write_buckets(w, &(struct duck_stage){ s->t, output, s->columns }, buckets, err);
+	duck_repeats_free(TAKE_PTR(w->repeats));
+	if (rc == REPEATED_KEYS) {
+		memtable_free(TAKE_PTR(w->memtable));
+		json_decref(duck_losses_take(
+			t->session.con)); /* The second reading counts them again. */
+	}
+	return rc;
 }
 
 /* Where expressions partition, the catalog prunes by the bounds of their columns. */
@@ -144,13 +190,13 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 	autofree char *prefix =
 		xasprintf("%s/%s", data_text(s->output, "dir"), data_text(s->output, "prefix"));
 	_cleanup_(writing_clear) struct writing w = { 0 };
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX), bounds = BUF_INIT(DUCK_SQL_MAX);
+	_cleanup_buf_ struct buf bounds = BUF_INIT(DUCK_SQL_MAX);
 	int rc = writing_open(&w, s, prefix, err);
 	w.config.run_bytes = run_bytes(s, &w.config);
 	if (rc == 0)
-		rc = duck_stage_select(s, buckets, &sql, err);
-	if (rc == 0)
-		rc = write_rows(&w, s->t, &sql, err);
+		rc = write_unmerged(&w, s, buckets, err);
+	if (rc == REPEATED_KEYS)
+		rc = write_buckets(&w, s, buckets, err);
 	if (rc < 0)
 		return rc;
 	const bool bounded =

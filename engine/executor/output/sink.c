@@ -99,6 +99,16 @@ static int write_objects(const struct duck_stage *s, json_t *list, struct err *e
 	                                : copy_objects(s, list, err);
 }
 
+bool duck_output_takes_parameters(const json_t *output)
+{
+	_cleanup_columns_ struct duck_columns columns = { 0 };
+	if (!data_is(output, "kind", "objects"))
+		return data_is(output, "kind", "tablets");
+	return duck_columns_parse(data_get(output, "columns"), &columns, &(struct err)ERR_INIT) ==
+	               0 &&
+	       duck_objects_are_flat(&(struct duck_stage){ .output = output, .columns = &columns });
+}
+
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
 {
 	_cleanup_columns_ struct duck_columns columns = { 0 };

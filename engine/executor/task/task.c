@@ -5,11 +5,13 @@
 #include <sys/resource.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/db/parameters.h"
 #include "engine/executor/load/files.h"
 #include "engine/executor/input/input.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/load/load.h"
 #include "engine/executor/db/meter.h"
+#include "engine/executor/task/literals.h"
 #include "engine/executor/task/names.h"
 #include "engine/executor/task/operators.h"
 #include "engine/executor/output/output.h"
@@ -188,6 +190,9 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	const char *kind = data_get_str(to, "kind");
 	if (json_object_get(to, "unload"))
 		return duck_files_output(t, to, reply, err);
+	if (json_object_get(t->form, "literals") && duck_output_takes_parameters(to) &&
+	    duck_literals_extract(t, err) < 0)
+		return err->code;
 	if (json_object_get(to, "marks"))
 		return duck_output_marks(t, to, reply, err);
 	if (kind && strcmp(kind, "stats") == 0)
@@ -226,6 +231,7 @@ static int profiled_output(struct duck_task *t, const json_t *request, int64_t b
 	int rc = measured ? duck_operators_enable(t, err) : 0;
 	if (rc == 0)
 		rc = output(t, request, reply, err);
+	duck_parameters_clear();
 	if (rc != 0 || !(always || (slow_ms >= 0 && clock_mono_ms() - began_ms >= slow_ms)))
 		return rc;
 	*ret_operators =

@@ -227,9 +227,13 @@ static int levels(json_t *j)
 /* A tree that is declined goes to the worker, whose DuckDB prints it. */
 static void print_statement(struct coord_stage *s)
 {
-	s->sql = exec_print(s->ast, NULL);
-	_cleanup_json_ json_t *planned = s->form;
+	const bool writes =
+		data_is(s->output, "kind", "tablets") || data_is(s->output, "kind", "objects");
+	_cleanup_json_ json_t *planned = s->form, *literals = writes ? json_array() : NULL;
+	s->sql = exec_print_with_literals(s->ast, literals);
 	s->form = exec_form(s->ast);
+	if (s->sql && json_array_size(literals))
+		(void)json_object_set(s->form, "literals", literals);
 	(void)json_object_update(s->form, planned);
 }
 
