@@ -84,7 +84,7 @@ class Close:
         return self.flight_cursor.fetch_arrow_table()
 
     def their_table(self, sql: str) -> pa.Table:
-        return self.duck.execute(sql.replace("lake.d.", "")).to_arrow_table()
+        return self.duck.sql(sql.replace("lake.d.", "")).to_arrow_table()
 
     def compare(self, run: Run, title: str) -> None:
         expected = run.expected()
