@@ -289,7 +289,7 @@ static int apply_lists(struct job *j, struct err *err)
 				json_object_set_new_nocheck(seen, d->path, json_true());
 		}
 	}
-	return j->read.n ? apply_positions(j, err) : 0;
+	return j->read.n && !duck_lake_apply_few_positions(j) ? apply_positions(j, err) : 0;
 }
 
 static void list_free(void *arg)

@@ -1,4 +1,4 @@
-/* The state of duck_lake_attach_deletes(), which lake_deletes.c shares with lake_lookups.c. */
+/* The state of duck_lake_attach_deletes(), which lake_deletes.c shares with lake_lookups.c and lake_positions.c. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_LAKE_DELETES_H
 #define ROOST_ENGINE_EXECUTOR_INPUT_LAKE_DELETES_H
 
@@ -64,5 +64,7 @@ bool duck_lake_applies(const struct target *t, struct place p);
 /* Applies a list of equality deletes to the data files in which their keys can be looked up, and removes those files from the list's
  * `lacks`. */
 int duck_lake_look_up(const struct job *j, struct list *l, struct err *err);
+/* Applies the position deletes in j->read if they are few. After false, some may have been applied, and DuckDB must read them all. */
+bool duck_lake_apply_few_positions(const struct job *j);
 
 #endif
