@@ -9,6 +9,7 @@ LAYOUTS = {"one_node": ("", 1, COPIED), "distributed": ("", 2, LOCAL)}
 LINES = """SELECT k, nullif(hash(k, 1) % 40, 0)::INT AS shop, 'A' || nullif(hash(k, 2) % 300, 0) AS account,
     nullif(hash(k, 3) % 3, 0)::INT AS side, 'V' || nullif(hash(k, 4) % 900, 0) AS vendor, (hash(k, 5) % 24)::INT AS period,
     (nullif(hash(k, 6) % 4000, 0)::INT * 0.25 - 500)::DECIMAL(28, 4) AS amount, nullif(hash(k, 7) % 50, 0)::INT - 25 AS units,
+    if(k % 50 > 0, (hash(k, 10) % 100000)::INT * 0.01 - 500, NULL)::DECIMAL(28, 4) AS price,
     DATE '1969-06-01' + nullif(hash(k, 8) % 400, 0)::INT AS day,
     TIMESTAMP '2026-01-01' + to_seconds(nullif(hash(k, 9) % 90000, 0)::INT) AS moment FROM range({}, {}) r(k)"""
 
@@ -162,6 +163,27 @@ def test_the_scan_computes_the_totals_of_a_window(both, total):
     assert "SCAN_AGGREGATE ledger" in both.profile(sql), both.profile(sql)
 
 
+TOTALS = "(SELECT shop, avg(price) AS mean, stddev_samp(units) AS spread, max(day) AS latest FROM ledger WHERE shop < 35 GROUP BY 1) t"
+OUTLIERS = {
+    "SELECT k, vendor FROM ledger "
+    "QUALIFY price > avg(price) OVER (PARTITION BY shop) + 1.5 * stddev_samp(price) OVER (PARTITION BY shop)": 1,
+    "SELECT k FROM ledger WHERE period > 1 QUALIFY price * 150 > sum(abs(price)) OVER (PARTITION BY shop)": 1,
+    f"SELECT k, mean > 0 FROM ledger l JOIN {TOTALS} ON l.shop = t.shop WHERE price > mean + 450 AND side = 1": 1,
+    f"SELECT k FROM ledger l JOIN {TOTALS} ON l.shop = t.shop WHERE price > mean + 9999": 1,
+    f"SELECT k FROM ledger l LEFT JOIN {TOTALS} ON l.shop = t.shop WHERE coalesce(price - mean, 999) > 450": 1,
+    f"SELECT k, t.shop FROM ledger l LEFT JOIN {TOTALS} ON l.shop = t.shop AND price > mean": 0,
+    f"SELECT k, t.shop FROM ledger l RIGHT JOIN {TOTALS} ON l.shop = t.shop AND price > mean + 495": 0,
+    f"SELECT k FROM ledger l JOIN {TOTALS} ON l.shop = t.shop WHERE day >= latest OR units > spread + 9": 0,
+}
+
+
+@pytest.mark.parametrize("sql", OUTLIERS, ids=range(len(OUTLIERS)))
+def test_the_scan_drops_the_rows_that_are_no_outliers(both, sql):
+    assert_all_agree(both, [sql] * 3)
+    if OUTLIERS[sql] and both.name == "one_node":
+        assert "SCAN_FIRST_ROWS" in both.profile(sql), both.profile(sql)
+
+
 def test_the_rewrites_obey_policies(both):
     """Each copy of a scan has the policy's filter and mask."""
     both.create("guarded", LINES.format(0, 6000), *LAYOUTS[both.name])
@@ -181,5 +203,5 @@ def test_the_rewrites_obey_policies(both):
                     f"SELECT {pivot('account', 24)} FROM guarded",
                     "SELECT k, vendor FROM guarded JOIN shops ON id = shop "
                     "QUALIFY dense_rank() OVER (PARTITION BY region ORDER BY amount NULLS LAST) <= 2",
-                    "SELECT k FROM guarded QUALIFY amount = max(amount) OVER (PARTITION BY shop)"):
+                    "SELECT k FROM guarded QUALIFY price + 9 > max(price) OVER (PARTITION BY shop)"):
             assert not reader.difference(sql, sql.replace("guarded", "seen"))

@@ -11,7 +11,8 @@
  *   where: a condition. regrouped: sql aggregates the result again. least_rows: fewer are left to DuckDB.
  * With first:{rows, column, descending, nulls_first} there is no such table. Instead the input loses each row that is behind so many
  *   others of its combination, in the order of that column. The window that makes this safe may be in the next stage.
- *   With `values` in place of `rows`, it loses each row that is behind so many different values.
+ *   With `values` in place of `rows`, it loses each row that is behind so many different values. With first:{passing:true}, it loses
+ *   only the rows that its filters, lookups and condition drop.
  *   With top:{rows, measure?, descending, nulls_first, ties} only the first rows by that measure are needed, and perhaps those that tie.
  * KEY: {id, column, seconds?, sql?, inputs:[name…]?, attributes:n, operands:n}; or with step, a condition or a small integer, instead of column
  *   unnests:true: the column is an array, and a row counts once for each element, which is the key's value. One key at most.

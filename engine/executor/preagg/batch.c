@@ -449,7 +449,10 @@ SEGMENT_INLINE void add_batch(struct preagg_worker *w, uint16_t *rows, size_t n)
 	if (!code_conditions(w, rows, n))
 		return;
 	n = w->preagg->hashed ? hash_rows(w, rows, n) : place_rows(w, rows, n);
-	if (n && w->preagg->first.rows)
+	if (w->preagg->keeps_passing)
+		for (size_t i = 0; i < n; i++)
+			segment_set_bit(w->kept, rows[i]);
+	else if (n && w->preagg->first.rows)
 		rank_rows(w, rows, n);
 	else if (run_phase(w, PREAGG_FOR_MEASURES, rows, n))
 		update_words(w, rows, n);

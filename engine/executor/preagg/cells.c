@@ -173,6 +173,8 @@ static void read_units(struct pass *x, struct preagg_worker *w)
 			w->table.capacity = p->combinations;
 			w->table.cells = preagg_words_new((p->combinations + 1) * p->width);
 		}
+		if (p->keeps_passing && !x->narrows) /* It has no ranks to find. */
+			return;
 		scan_source_advance(s);
 		scan_cursor_move(c, &s->units.v[i]);
 		add_unit(w);

@@ -1,4 +1,4 @@
-/* Gives the source the filters of the hint. */
+/* Reads the parts of the hint that drop rows: its filters, and `first`. */
 #include <errno.h>
 
 #include "engine/executor/preagg/preagg_priv.h"
@@ -44,4 +44,25 @@ int preagg_add_filters(struct preagg *p, struct err *err)
 		if (!add_filter(p, filter))
 			return err_set(err, -EINVAL, "a condition is not supported");
 	return scan_estimate(s, err);
+}
+
+int preagg_open_first(struct preagg *p, const json_t *json, struct err *err)
+{
+	const struct scan_source *s = p->job.source;
+	p->keeps_passing = data_get_bool(json, "passing", false);
+	if (p->keeps_passing) {
+		p->first.rows = 1;
+		return 0;
+	}
+	p->ranks_densely = json_object_get(json, "values") != NULL;
+	p->first = (struct scan_top){
+		scan_source_stored(s, data_text(json, "column")),
+		(size_t)data_get_int(json, p->ranks_densely ? "values" : "rows", 0),
+		data_get_bool(json, "descending", false), data_get_bool(json, "nulls_first", false)
+	};
+	if (p->first.column == s->columns.n || !p->first.rows || p->first.rows > PREAGG_FIRST_MAX ||
+	    scan_is_float(&s->columns.v[p->first.column].type) ||
+	    s->columns.v[p->first.column].type.id == XCHG_NESTED)
+		return err_set(err, -EINVAL, "the order is not supported");
+	return 0;
 }

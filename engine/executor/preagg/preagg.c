@@ -232,24 +232,6 @@ static int add_measure(struct preagg *p, const json_t *json, struct err *err)
 	return 0;
 }
 
-static int open_first(struct preagg *p, const json_t *json, struct err *err)
-{
-	const struct scan_source *s = p->job.source;
-	p->ranks_densely = json_object_get(json, "values") != NULL;
-	p->first = (struct scan_top){
-		scan_source_stored(s, data_text(json, "column")),
-		(size_t)data_get_int(json, p->ranks_densely ? "values" : "rows", 0),
-		data_get_bool(json, "descending", false), data_get_bool(json, "nulls_first", false)
-	};
-	if (p->first.column == s->columns.n || !p->first.rows || p->first.rows > PREAGG_FIRST_MAX ||
-	    scan_is_float(&s->columns.v[p->first.column].type) ||
-	    s->columns.v[p->first.column].type.id == XCHG_NESTED)
-		return err_set(err, -EINVAL, "the order is not supported");
-	for (size_t i = 0; i < p->first.rows; i++)
-		(void)word_of(p, PREAGG_RANKS, i, 0);
-	return 0;
-}
-
 /* Its codes cover all values that the step's bound allows. */
 static int open_computed(struct preagg *p, struct preagg_key *k, struct err *err)
 {
@@ -309,8 +291,12 @@ static int open_measures(struct preagg *p, struct err *err)
 	int rc = json_array_size(measures) > PREAGG_MEASURES_MAX
 	                 ? err_set(err, -E2BIG, "there are too many aggregates")
 	                 : open_program(p, err);
-	if (json_object_get(scan, "first"))
-		return rc < 0 ? rc : open_first(p, json_object_get(scan, "first"), err);
+	if (json_object_get(scan, "first")) {
+		rc = rc < 0 ? rc : preagg_open_first(p, json_object_get(scan, "first"), err);
+		for (size_t i = 0; rc == 0 && i < p->first.rows; i++)
+			(void)word_of(p, PREAGG_RANKS, i, 0);
+		return rc;
+	}
 	(void)word_of(p, PREAGG_COUNTS_ROWS, 0, 0);
 	DATA_EACH(measure, measures)
 		rc = rc < 0 ? rc : add_measure(p, measure, err);

@@ -83,6 +83,7 @@ struct preagg {
 	VEC(struct preagg_measure) measures;
 	struct scan_top first; /* rows 0: it aggregates */
 	bool ranks_densely;    /* Equal values count once among the first rows. */
+	bool keeps_passing;    /* All rows that pass tie for the first rank. */
 	uint64_t combinations;
 	size_t width; /* words of a cell */
 	bool hashed, regrouped, needs_row, has_compounds;
@@ -114,6 +115,7 @@ int preagg_read_chosen(struct preagg *p, struct preagg_measure *m, struct err *e
 
 /* ---- filters.c ---- */
 int preagg_add_filters(struct preagg *p, struct err *err);
+int preagg_open_first(struct preagg *p, const json_t *json, struct err *err);
 
 /* ---- summaries.c, in the order of the calls ---- */
 /* With open keys: finds the summaries that the files have. */

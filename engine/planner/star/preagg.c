@@ -289,7 +289,17 @@ static void star_free(struct plan_star *x)
 	json_decref(x->top);
 }
 
-/* Returns the replacement for `top`, which is an aggregate or a filter on a window, or NULL if there is none.
+/* Completes a divided star, and returns the replacement for `top`. A scan that only drops rows gets *ret_first. */
+static const struct rel *finish(struct plan_star *x, const struct rel *top, const struct rel *input,
+                                json_t **ret_first)
+{
+	if (top->op == REL_AGG)
+		return plan_star_aggregate(x, top);
+	*ret_first = top == input ? plan_star_passing(x) : plan_star_first(x, top);
+	return !*ret_first ? NULL : top == input ? top : plan_star_with_own_inputs(x, top);
+}
+
+/* Returns the replacement for `top`, or NULL if there is none. It is an aggregate, a filter on a window, or else `input` itself.
  * NOLINTNEXTLINE(misc-no-recursion): each further attempt sets another bit of plain_joins */
 static const struct rel *divide(struct rewriting *r, const struct rel *top, const struct rel *input,
                                 const struct rel *scan, const struct rel *sort,
@@ -312,11 +322,8 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 		                                    .measures = json_array() };
 	plan_star_divide(&x, input);
 	_cleanup_json_ json_t *where = x.failed ? NULL : where_json(&x);
-	_cleanup_json_ json_t *first =
-		x.failed || top->op == REL_AGG ? NULL : plan_star_first(&x, top);
-	const struct rel *n = x.failed ? NULL
-	                      : first  ? plan_star_with_own_inputs(&x, top)
-	                               : plan_star_aggregate(&x, top);
+	_cleanup_json_ json_t *first = NULL;
+	const struct rel *n = x.failed ? NULL : finish(&x, top, input, &first);
 	_cleanup_json_ json_t *keys = n && !plan_star_poor_joins(&x) ? keys_json(r, &x) : NULL;
 	const uint64_t poor_joins = plan_star_poor_joins(&x);
 	if (poor_joins)
@@ -331,7 +338,7 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 	                         (json_int_t)p->q->scans[scan->number].table->id, "keys", keys,
 	                         "filters", x.filters, "prune", x.prune, "steps", x.program,
 	                         "where", where, "measures", x.measures, "least_rows",
-	                         (json_int_t)least_rows / 4, "first", first);
+	                         (json_int_t)(top == input ? 0 : least_rows / 4), "first", first);
 	json_object_set_new(json, "regrouped", json_boolean(x.regrouped));
 	if (p->in->summaries)
 		json_object_set_new(json, "summaries", json_integer(p->in->summaries));
@@ -416,7 +423,10 @@ static bool rewrite_star(struct rewriting *r, const struct rel *n, const struct 
  * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
 static bool rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
 {
-	const struct rel *input = n->op == REL_AGG ? n->kids[0] : plan_star_ranked(r->s, n),
+	const struct rel *input = n->op == REL_AGG ? n->kids[0]
+	                          : plan_star_compares_with_totals(r->s, n)
+	                                  ? n
+	                                  : plan_star_ranked(r->s, n),
 			 *scan = input && count_facts(r, n) == 1 ? plan_star_scan(r->s, input)
 	                                                         : NULL;
 	if (scan && has_facts(r, scan))

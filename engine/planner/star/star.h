@@ -234,6 +234,12 @@ const struct rel *plan_star_grouping(struct rel_query *q, const struct plan_star
                                      struct rel_cols *cols);
 uint64_t plan_star_form(const struct rel_query *q, const struct plan_star_key *k);
 
+/* ---- outliers.c ---- */
+/* Returns whether n is a filter or a join whose conditions may compare the rows of a large table with far fewer totals. */
+bool plan_star_compares_with_totals(const struct distributor *s, const struct rel *n);
+/* Returns the scan's `first` for such an operator, once it is divided. */
+json_t *plan_star_passing(struct plan_star *x);
+
 /* ---- star_first.c ---- */
 bool plan_star_is_ranking(const char *function);
 /* Of a filter that keeps the first rows of each partition of a window over a star: the window's input. Else NULL. */
