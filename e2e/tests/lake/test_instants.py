@@ -156,6 +156,19 @@ def test_trinos_dialect_counts_elapsed_time(lake):
     assert lake.sql(query, **session) == ((60, at("06:40").timestamp(), at("05:10").timestamp(), 0),)
 
 
+@pytest.mark.parametrize(("time", "keys"), [
+    ("from_iso8601_timestamp('2025-11-02T06:10:00Z')", [3, 4, 5, 6]),
+    ("from_iso8601_timestamp('2025-11-02T01:10:00.0009-05:00')", [3, 4, 5, 6]),
+    ("from_iso8601_timestamp('2025-11-02T05:20:00Z')", [2, 3, 4, 5, 6]),
+    ("parse_datetime('02.11.2025 07:10 +0100', 'dd.MM.yyyy HH:mm Z')", [3, 4, 5, 6]),
+    ("from_iso8601_timestamp(if(k < 9, '2025-11-02T06:10:00Z'))", [3, 4, 5, 6]),
+    ("from_iso8601_timestamp(if(k < 9, '2025-11-02T02:00:00'))", [6])])
+def test_trinos_parsed_times_are_compared_as_instants(lake, time, keys):
+    session = {"database": "glue.d", "init_command": f"SET time_zone = '{ZONE}', sql_dialect = 'trino'"}
+    for _ in range(3):
+        assert [k for (k,) in lake.sql(f"SELECT k FROM a WHERE t >= {time} ORDER BY k", **session)] == keys
+
+
 def test_an_hour_starts_on_the_local_clock(lake):
     query = "SELECT unix_timestamp(date_trunc('hour', t)) FROM a WHERE k = 0"
     assert lake.sql(query, database="glue.d", init_command="SET time_zone = 'Australia/Adelaide'") == ((at("04:30").timestamp(),),)

@@ -1,12 +1,14 @@
 #include "engine/planner/bind/instant_operand.h"
 
 #include "engine/common/types/fit.h"
+#include "engine/common/types/java_time.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/query/copies.h"
 #include "engine/planner/query/correlated.h"
 #include "lib/data/json.h"
 #include "lib/data/zone.h"
@@ -69,6 +71,57 @@ static json_t *unix_time_of(const struct instants *in, const json_t *e)
 	               : NULL;
 }
 
+/* Returns the call in Trino's translation of from_iso8601_timestamp() or parse_datetime() that gives a time of the session's named
+ * zone, or NULL. */
+static json_t *parser_of(const struct instants *in, json_t *e, size_t *ret_zone)
+{
+	if (bind_is_one_of(bind_callee(e), "trino_if") &&
+	    str_eqs(text_of(ast_argument(e, 1)), "fails"))
+		e = ast_argument(e, 3);
+	*ret_zone = bind_is_one_of(bind_callee(e), "roost_trino_iso_timestamp") ? 1 : 2;
+	return bind_is_one_of(bind_callee(e),
+	                      "roost_trino_iso_timestamp roost_trino_parse_datetime") &&
+	                       !in->east &&
+	                       str_caseeqs(text_of(ast_argument(e, *ret_zone)), in->zone)
+	               ? e
+	               : NULL;
+}
+
+static bool utc_of_parsed_literal(const struct instants *in, json_t *e, int64_t *ret)
+{
+	size_t zone = 0;
+	const json_t *parser = parser_of(in, e, &zone);
+	const struct str text = text_of(ast_argument(parser, 0));
+	struct types_java_time time = { 0 };
+	int64_t unit = 1;
+	const bool parsed =
+		zone == 1 ? ast_int(ast_argument(parser, 2), &unit) && unit > 0 &&
+				    types_java_parse_iso(text, true, &time)
+			  : types_java_parse_joda(text, text_of(ast_argument(parser, 1)), &time);
+	if (!parser || !parsed || !time.has_zone)
+		return false;
+	*ret = time.local - (time.local % unit + unit) % unit;
+	return data_zone_convert(&time.zone, &(struct data_zone){ 0 }, ret);
+}
+
+static json_t *parsed_in(const struct instants *in, const json_t *e, const char *zone)
+{
+	json_t *copy = ast_alias(json_deep_copy(e), "");
+	size_t at = 0;
+	const json_t *parser = parser_of(in, copy, &at);
+	plan_become(ast_argument(parser, at), ast_new_string(zone));
+	return copy;
+}
+
+/* A text without a zone is a local time. It gives the same result in whatever zone it is parsed. */
+static json_t *utc_of_parsed(const struct instants *in, const json_t *e)
+{
+	json_t *is_local = ast_new_compare("COMPARE_EQUAL", parsed_in(in, e, "UTC"),
+	                                   parsed_in(in, e, "+01:00"));
+	return ast_new_case(is_local, plan_shift_zone(parsed_in(in, e, "UTC"), in->zone, "UTC"),
+	                    parsed_in(in, e, "UTC"));
+}
+
 /* Reads a string such as '2026-01-31T23:00:00Z', from_unixtime() of a literal, or convert_tz() of a literal to the session's zone, as
  * in Trino's translation. */
 static bool utc_of_constant(const struct instants *in, const json_t *e, int64_t *ret)
@@ -110,9 +163,13 @@ static void convert_constant(const struct instants *in, json_t *e)
 		plan_become(e, bind_instant_from_utc(in, call));
 		return;
 	}
+	if (parser_of(in, e, &(size_t){ 0 }) && plan_has_column(e)) {
+		plan_become(e, bind_instant_from_utc(in, utc_of_parsed(in, e)));
+		return;
+	}
 	/* The first and the last day of DATETIME stand for "always", and must stay in its range. */
-	if (!utc_of_constant(in, e, &utc) || utc <= first_us || utc >= last_us ||
-	    !data_zone_find(str_of(in->zone), &zone))
+	if (!(utc_of_constant(in, e, &utc) || utc_of_parsed_literal(in, e, &utc)) ||
+	    utc <= first_us || utc >= last_us || !data_zone_find(str_of(in->zone), &zone))
 		return;
 	const int64_t local =
 		utc + (in->east + data_zone_offset(&zone, utc / second_us)) * second_us;
