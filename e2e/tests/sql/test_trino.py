@@ -21,6 +21,7 @@ PARTS = 6
 ANSWERS = trino_cases.EXPRESSIONS.with_suffix(".jsonl")
 DIFFERENCES = {line for line in CASES.with_name("trino_differences.txt").read_text().splitlines() if not line.startswith("#")}
 WARNED = set(CASES.with_name("trino_differences.txt").read_text().split("# With a warning")[1].splitlines()) & DIFFERENCES
+REJECTED = set(CASES.with_name("trino_differences.txt").read_text().split("# With an error")[1].split("# With a warning")[0].splitlines())
 TRINO = {"init_command": "SET sql_dialect = 'trino'"}
 ATHENA = {"init_command": "SET sql_dialect = 'athena'"}
 
@@ -72,6 +73,7 @@ def differing(cursor, query, group, answers):
     found = [case for case, got in zip(group, cursor.fetchone(), strict=True)
              if answers[case.text] is None or not trino_cases.is_same(got, (answers[case.text] or [[None]])[0][0])]
     for case in found:
+        assert case.text not in REJECTED
         if case.text in WARNED:
             cursor.execute(query([case]))
             assert "Trino" in str(cursor.connection.show_warnings()), case.text
@@ -164,25 +166,48 @@ def matches_of(pattern, text):
         at = match.end() + (not match.group())
 
 
-def test_random_patterns_match_as_in_a_model_or_warn(engine):
-    rng, exact = random.Random(113), 0
+def test_random_patterns_match_as_in_a_model_or_fail(engine):
+    rng, answered = random.Random(113), {"literal": 0, "column": 0}
     texts = ["", "\n", "a1\n", "a\n1\n", "ä a\v1\n\n", "aa, 11"]
     atoms = ["a", "ä", r"\d", r"\s", r"\S", r"\n", ".", "[^a]", r"[^\s,]", r"[\x00-\x20]", "(?:a|1)", r"(?:,|\s$)"]
     with engine.connect(**TRINO) as connection, connection.cursor() as cursor:
-        for _ in range(60):
+        for _ in range(30):
             pattern = "|".join(rng.choice(["", "", "^"]) + "".join(rng.choice(atoms) + rng.choice(["", "", "*", "+", "??", "{1,2}"])
                                                                    for _ in range(rng.randint(1, 2))) + rng.choice(["", "$"])
                                for _ in range(rng.randint(1, 2)))
-            cursor.execute(f"SELECT s, regexp_like(s, '{pattern}'), regexp_replace(s, '{pattern}', '<$0>') "
-                           f"FROM (VALUES {', '.join(f'{chr(39)}{text}{chr(39)}' for text in texts)}) t(s)")
-            rows, warned = cursor.fetchall(), bool(connection.show_warnings())
-            exact += not warned
-            for text, found, replaced in rows:
+            for text in texts:
                 want, matches = text, list(matches_of(pattern, text))
                 for match in reversed(matches):
                     want = f"{want[:match.start()]}<{match.group()}>{want[match.end():]}"
-                assert found == bool(matches) and (warned or replaced == want), (pattern, text)
-    assert exact >= 40
+                for form, given in (("literal", f"'{pattern}'"), ("column", "p")):
+                    try:
+                        cursor.execute(f"SELECT regexp_like(s, {given}), regexp_replace(s, {given}, '<$0>') "
+                                       f"FROM (VALUES ('{text}', '{pattern}')) t(s, p)")
+                    except pymysql.MySQLError as error:
+                        assert "as Trino does" in str(error)
+                        continue
+                    answered[form] += 1
+                    assert cursor.fetchone() == (bool(matches), want), (pattern, text, form)
+    assert answered["literal"] >= 140 and answered["column"] >= 70, answered
+
+
+@pytest.mark.parametrize(("expression", "value"), [
+    (r"regexp_replace(regexp_replace(s, '\bLtd\b', 'Limited'), '\bacme\b', 'ACME')", "ACME Limited 12"),
+    ("regexp_like(s, p)", 1), ("regexp_extract(s, p, 1)", "12"), ("regexp_like(nothing, p)", None),
+    ("regexp_like(s || chr(10), p)", "as Trino does"), ("TRY(regexp_like(s || chr(10), p))", "as Trino does"),
+    ("regexp_like(s, (SELECT max(p) FROM (VALUES 'a.*\\d') u(p)))", 1),
+    ("ARRAY[1] IN (SELECT DISTINCT ARRAY[x] FROM (VALUES 1, 2) u(x))", 1), ("ARRAY[3] NOT IN (SELECT ARRAY[1] UNION SELECT ARRAY[2])", 1),
+    ("ARRAY[3] IN (SELECT CAST(NULL AS array(int)))", None), ("NULL IN (SELECT ARRAY[1])", None),
+    ("MAP(ARRAY[1], ARRAY[2]) IN (SELECT MAP(ARRAY[1], ARRAY[2]))", 1),
+    ("ARRAY[s, nothing] IN (SELECT ARRAY['a', 'b'])", "NULL element"), ("ARRAY[1] NOT IN (SELECT ARRAY[CAST(NULL AS int)])", "NULL element"),
+    ("ARRAY[ROW(1, nothing)] IN (SELECT ARRAY[ROW(1, 'a')])", "NULL element")])
+def test_untranslated_operations_fail_only_where_they_can_differ(engine, expression, value):
+    query = rf"SELECT {expression} FROM (VALUES ('acme Ltd 12', '(\d+)$', CAST(NULL AS varchar))) t(s, p, nothing)"
+    if value in ("as Trino does", "NULL element"):
+        with pytest.raises(pymysql.MySQLError, match=value):
+            engine.sql(query, **TRINO)
+    else:
+        assert engine.sql(query, **TRINO) == ((value,),)
 
 
 @pytest.mark.parametrize("dialect", [TRINO, ATHENA], ids=["trino", "athena"])
@@ -256,8 +281,6 @@ def test_only_expressions_that_can_differ_warn_and_cached_plans_repeat_that(engi
         for _ in range(3):
             connection.query("SELECT * FROM d.warned_view")
             assert "RE2" in str(connection.show_warnings())
-        connection.query("SELECT ARRAY[n] IN (SELECT ARRAY[1]) FROM d.warned")
-        assert "NULL elements" in str(connection.show_warnings())
         connection.query(r"SELECT regexp_extract(s, '(\d+)$', 1), CAST(CAST(t AS timestamp(3)) AS varchar), CAST(n AS json) FROM d.warned")
         assert not connection.show_warnings()
         for text, warns in (("substr(CAST(t AS varchar), 1, 7)", False), ("CAST(t AS varchar(19))", False),

@@ -76,11 +76,16 @@ int bind_typed_subquery(struct typed *t, json_t *e, struct types_type *ret)
 	int rc = bind_typed_node(t, node, &row);
 	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
 	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
-	if (ast_take_trino_mark(e) && json_is_object(child) && row.n == 1 && row.v[0].nested)
-		(void)bind_trino_warn(t, "in");
+	const bool is_trinos = ast_take_trino_mark(e);
 	if (rc == 0 && json_is_object(child))
 		rc = match_subquery(t, bind_typed_use(ast_str(e, "comparison_type")), child, node,
 		                    &row);
+	if (rc == 0 && is_trinos && json_is_object(child) && row.n == 1 &&
+	    bind_typed_shape(row.v[0]) != TYPES_LEAF) {
+		bind_trino_reject_null_elements(child, row.v[0].nested);
+		bind_trino_reject_null_elements(json_array_get(bind_typed_outputs(t, node, 1), 0),
+		                                row.v[0].nested);
+	}
 	/* DuckDB gives a subquery without a type its volatile row check in any case (query/correlated.h). */
 	if (rc == 0 && ret->kind == TYPES_NULL) {
 		plan_cast(json_array_get(bind_typed_outputs(t, node, 1), 0), "BOOLEAN");

@@ -29,6 +29,8 @@ void bind_trino_negate(json_t *e);
 void bind_trino_compare(struct typed *t, json_t *e, enum ast_trino mark, struct types_type common);
 /* The same for an IN list of arrays, maps or rows, which becomes comparisons. */
 void bind_trino_in_list(json_t *e, struct types_type common);
+/* Makes e, an operand of IN with a subquery, fail for a value with a NULL element, which DuckDB's join would compare as equal. */
+void bind_trino_reject_null_elements(json_t *e, const char *type);
 /* Applies Trino's rules for REAL and NaN to a marked call. Returns true if the call then has its final form and type. */
 bool bind_trino_call(const struct typed_call *c, const char *name, struct types_type *ret);
 /* Applies Trino's rules for REAL and NaN to the arguments of a marked greatest() or least(). If greatest() becomes least(), *ret_negated

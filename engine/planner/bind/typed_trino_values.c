@@ -38,8 +38,6 @@ bool bind_trino_warn(struct typed *t, const char *topic)
 {
 	static const char *const warnings[][2] = {
 		{ "char", "CHAR is not padded with spaces, unlike in Trino; use rpad or VARCHAR" },
-		{ "in",
-		  "IN with a subquery compares NULL elements as equal, unlike in Trino; use =" },
 		{ "json", "A DECIMAL in JSON loses its trailing zeros, unlike in Trino; cast it to "
 		          "VARCHAR to keep them" },
 		{ "percentile", "approx_percentile of 40 or more values is an estimate that can "
@@ -279,6 +277,19 @@ static void compare_containers(json_t *e, const char *type, enum ast_trino mark)
 		add_conjunct(e, exact);
 	else
 		plan_become(e, exact);
+}
+
+void bind_trino_reject_null_elements(json_t *e, const char *type)
+{
+	struct equality q = { .macro = BUF_INIT(MACRO_MAX) };
+	add_verdict(&q, "a", "a", type, 0);
+	autofree char *macro = xasprintf(
+		"(a) -> CASE WHEN a IS NOT NULL AND %s = 2 THEN error('IN with a subquery cannot "
+		"compare an array, map or row with a NULL element as Trino does; use = in EXISTS') "
+		"ELSE a END",
+		q.macro.overflow ? "2" : buf_cstr(&q.macro));
+	buf_free(&q.macro);
+	plan_become(e, sql_macro(macro, json_pack("[o]", ast_alias(json_copy(e), ""))));
 }
 
 /* == entry points ============================================================================================ */
