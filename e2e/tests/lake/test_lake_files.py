@@ -229,6 +229,28 @@ def test_a_fraction_in_an_integer_column_fails_a_write(lake, kind, body):
     assert lake.sql(f"SELECT v FROM {copy} ORDER BY k") == ((2,), (9007199254740993,), (1,))
 
 
+NESTED_TEXT = {
+    "text": [b"1\x011\x02\\N\x02\x01x\x022.5\x011\x032026-01-31", b"2\x01\\N\x01\\N\x01", b"3\x011\x021,5\x01\x01",
+             b"4\x01\x01x\x022,5\x01", b"5\x01\x01\x011\x03soon", b"6\x01\x01\x01one\x032026-01-31"],
+    "openx": [b'{"k":1,"a":[1,null,""],"s":{"t":"x","d":2.5},"m":{"1":"2026-01-31"}}', b'{"k":2,"a":null,"s":""}', b'{"k":3,"a":[1,"1,5"]}',
+              b'{"k":4,"s":{"d":"2,5"}}', b'{"k":5,"m":{"1":"soon"}}', b'{"k":6,"m":{"one":"2026-01-31"}}', b'{"k":7,"s":[7]}']}
+
+
+@pytest.mark.parametrize("kind", NESTED_TEXT)
+def test_unparsable_nested_text_fails_a_write(lake, kind):
+    table = hive(lake, kind, "k:int a:array<int> s:struct<t:string,d:double> m:map<int,date>", {"0": b"\n".join(NESTED_TEXT[kind])})
+    copy = f"d.{kind}_nested"
+    lake.sql(f"CREATE TABLE {copy} AS SELECT * FROM {table} WHERE k < 3")
+    assert lake.sql(f"SELECT * FROM {copy} ORDER BY k") == lake.sql(f"SELECT * FROM {table} WHERE k < 3 ORDER BY k")
+    for k, text in zip(range(3, len(NESTED_TEXT[kind]) + 1), ["a: '1,5'", "s: '2,5'", "m: 'soon'", "m: 'one'", "s: '"], strict=False):
+        lake.refused(f"INSERT INTO {copy} SELECT * FROM {table} WHERE k = {k}", f"column {text}")
+    lake.refused(f"INSERT INTO {copy} (k) SELECT sum(x) FROM {table}, unnest(a) u(x)", "'1,5'")
+    lake.refused(f"INSERT INTO {copy} (k) SELECT s.d FROM {table} WHERE k = 4", "'2,5'")
+    lake.sql(f"INSERT INTO {copy} (k) SELECT sum(x) + s.d FROM {table}, unnest(a) u(x) WHERE k = 1 GROUP BY s.d")
+    lake.sql(f"INSERT INTO {copy} SELECT k, TRY(a), TRY(s), TRY(m) FROM {table} WHERE k > 2")
+    assert lake.sql(f"SELECT count(*) FROM {copy}") == ((len(NESTED_TEXT[kind]) + 1,),)
+
+
 def test_a_subquery_of_a_write_reads_a_grouped_text_column(lake):
     table = hive(lake, "text", "k:int v:int", {"0": b"1\x011\n1\x012\n2\x013\n\x014\n\\N\x015\nx\x019\n"})
     lake.sql("CREATE TABLE d.grouped_keys AS SELECT 1 k")

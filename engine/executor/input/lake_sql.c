@@ -157,6 +157,17 @@ static json_t *with_wide_leaves(const struct scan *s, const json_t *stored)
 	return copy;
 }
 
+static char *of_text_file(const struct scan *s, const json_t *field, struct duck_lake_source source)
+{
+	const char *name = data_text(field, "name");
+	source.format = s->format;
+	source.json = !data_is(s->format, "kind", "csv");
+	source.quoted = source.json && !s->first->records;
+	autofree char *from = source.json ? duck_lake_member("f.json", name, s->format)
+	                                  : column_of(s, NULL, name);
+	return duck_lake_value(field, from, source);
+}
+
 static char *converted(const struct scan *s, const json_t *field, const json_t *stored,
                        bool inferred)
 {
@@ -196,32 +207,21 @@ static char *converted(const struct scan *s, const json_t *field, const json_t *
 	source.exact = stored && !json_object_get(s->lake, "files");
 	source.stored = stored;
 	source.decoded = s->is_scanned;
-	source.format = stored ? NULL : s->format;
-	source.json = !stored && !data_is(s->format, "kind", "csv");
-	if (source.json) {
-		source.quoted = !s->first->records;
-		autofree char *json = duck_lake_member("f.json", name, s->format);
-		return duck_lake_value(field, json, source);
-	}
-	autofree char *column = column_of(s, stored, stored ? data_text(stored, "name") : name);
+	if (!stored)
+		return of_text_file(s, field, source);
+	autofree char *column = column_of(s, stored, data_text(stored, "name"));
 	return duck_lake_value(field, column, source);
 }
 
-/* The text of a column of a text file where it is no value of that column's type. A blank field is NULL.
- * Hive reads an integer without its fraction, so such a text counts although it has a value. */
+/* The text in a column of a text file that is no value of its type. */
 static char *unparsed(const struct scan *s, const char *column)
 {
-	_cleanup_json_ json_t *as_text = field_new(str_of(column), "VARCHAR");
 	const json_t *field = field_by_name(field_kids(s->lake), column);
-	autofree char *value = converted(s, field, NULL, false),
-		      *text = converted(s, as_text, NULL, false);
-	autofree char *failed =
-		types_is_integer(types_parse(data_text(field, "type")))
-			? xasprintf("(%1$s) IS NULL OR (%1$s) <> TRY_CAST(%2$s AS DOUBLE)", value,
-	                            text)
-			: xasprintf("(%s) IS NULL", value);
-	return xasprintf("CASE WHEN (%s) AND trim(%s) NOT IN ('', '\\N') THEN %s END", failed, text,
-	                 text);
+	if (duck_lake_unsupported(field) || is_constant(s->first, field, NULL))
+		return xstrdup("NULL::VARCHAR");
+	return of_text_file(s, field,
+	                    (struct duck_lake_source){ .zone = duck_lake_zone(s->lake, field),
+	                                               .unparsed = true });
 }
 
 static char *value_of(const struct scan *s, const json_t *field)

@@ -28,6 +28,7 @@ struct duck_lake_source {
 	bool exact;     /* a value that the field's type would round is an error */
 	bool decoded;   /* by the scan, which itself obeys the trust in statistics */
 	bool only_wide; /* leaves with `bytes_sql` become their text, and nothing else is converted */
+	bool unparsed; /* The result is the first text in `from` that is no value of its type, or NULL. */
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);

@@ -345,6 +345,58 @@ static char *of_map(const json_t *field, const char *from, struct duck_lake_sour
 	                 from, keys, values);
 }
 
+/* == text that does not parse ================================================================================ */
+static char *text_of(const char *from, struct duck_lake_source s)
+{
+	_cleanup_json_ json_t *as_text = field_new(STR_LIT(""), "VARCHAR");
+	return plain(as_text, from, s);
+}
+
+/* A blank field is NULL. */
+static char *text_if(const char *failed, const char *text)
+{
+	return xasprintf("CASE WHEN (%1$s) AND trim(%2$s) NOT IN ('', '\\N') THEN %2$s END", failed,
+	                 text);
+}
+
+/* Hive reads an integer without its fraction, so such a text counts although it has a value. */
+static char *unparsed_leaf(const json_t *field, const char *from, struct duck_lake_source s)
+{
+	const struct types_type type = types_parse(data_text(field, "type"));
+	if (type.kind == TYPES_VARCHAR || type.kind == TYPES_VARBINARY)
+		return xstrdup("NULL::VARCHAR");
+	autofree char *value = plain(field, from, s), *text = text_of(from, s);
+	autofree char *failed =
+		types_is_integer(type)
+			? xasprintf("(%1$s) IS NULL OR (%1$s) <> TRY_CAST(%2$s AS DOUBLE)", value,
+	                            text)
+			: xasprintf("(%s) IS NULL", value);
+	return text_if(failed, text);
+}
+
+static char *unparsed_nested(const json_t *field, const char *from, struct duck_lake_source s)
+{
+	const bool is_list = data_is(field, "kind", "list");
+	/* OpenX reads a single value as an array of one. */
+	autofree char *is_misshapen =
+		is_list && serde_kind_of(s.format) == SERDE_OPENX
+			? xstrdup("false")
+			: xasprintf("json_type(%s) <> '%s'", from, is_list ? "ARRAY" : "OBJECT");
+	autofree char *text = text_of(from, s), *whole = text_if(is_misshapen, text);
+	struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_addf(&sql, "coalesce(%s", whole);
+	DATA_EACH(kid, field_kids(field)) {
+		const bool is_member = data_is(field, "kind", "struct");
+		autofree char *part = is_member ? of_member(kid, from, s)
+		                      : is_list ? of_list(field, from, s)
+		                                : map_side(field, from, s, kid_at);
+		(void)buf_addf(&sql, ", %s(%s)", is_member ? "" : "list_any_value", part);
+	}
+	(void)buf_addc(&sql, ')');
+	return buf_take(&sql);
+}
+
+/* == any value =============================================================================================== */
 static bool is_same_type(const json_t *field, const json_t *stored, bool decoded)
 {
 	static const char *const converted[] = { "instant", "zone",  "julian",
@@ -407,8 +459,10 @@ char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_so
 	if (!field_kids(field) ||
 	    (source.stored && (is_same_type(field, source.stored, source.decoded) ||
 	                       !data_is(source.stored, "kind", data_text(field, "kind")))))
-		return plain(field, from, source);
+		return (source.unparsed ? unparsed_leaf : plain)(field, from, source);
 	source.json = !source.stored;
+	if (source.unparsed)
+		return unparsed_nested(field, from, source);
 	return (data_is(field, "kind", "struct") ? of_struct
 	        : data_is(field, "kind", "list") ? of_list
 	                                         : of_map)(field, from, source);

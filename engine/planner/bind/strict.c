@@ -223,7 +223,7 @@ void bind_check_column(struct typed *t, json_t *e, const struct types_type *type
 	                                          ast_new_column(relation, copy)));
 	/* Like a nested value, an integer that has lost its fraction is not NULL. */
 	json_object_update_new(check, json_pack("{s:s, s:b}", "wanted", wanted, "nested",
-	                                        types_is_integer(*type)));
+	                                        type->nested || types_is_integer(*type)));
 	plan_become(e, check);
 	t->has_checks = true;
 }
