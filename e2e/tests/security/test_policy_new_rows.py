@@ -1,6 +1,7 @@
 """A restricted user's new and changed rows must pass her row access policies."""
 import itertools
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pyarrow as pa
 import pymysql
@@ -126,6 +127,35 @@ def test_uncommitted_rows_cannot_take_a_protected_name(engine, form):
         cursor.execute(f"INSERT INTO {t.name}_new VALUES (4, 'DE')")
         cursor.execute(alter.format(t=t.name))  # DDL commits its own session's writes first.
     assert t.rows() == ((4, "DE"),)
+
+
+@pytest.mark.parametrize("form", ["RENAME", "SWAP WITH"])
+def test_a_write_during_the_check_cannot_take_a_protected_name(engine, form):
+    t = Table(engine)
+    if form == "RENAME":
+        t.write("DROP TABLE {t}")
+    t.write("CREATE TABLE {t}_new AS SELECT 3 id, 'DE' entity")
+    alter = f"ALTER TABLE {{t}}_new {form} {t.short}"
+    engine.sql(f"CREATE RESOURCE GROUP {t.short} TO (user = 'mia') WITH ('cpu_weight' = '1', 'mem_limit' = '10%', "
+               "'concurrency_limit' = '1')")
+
+    def states():
+        return [row["State"] for row in engine.rows("SHOW RUNNING QUERIES") if row["ResourceGroupId"] == t.short]
+    with engine.connect(autocommit=False) as writer, engine.connect(user="mia") as holder, ThreadPoolExecutor(2) as pool:
+        pool.submit(holder.query, "SELECT sleep(600) FROM d.rights WHERE entity = 'DE'")
+        try:
+            engine.wait("the group is full", lambda: "RUNNING" in states())
+            altered = pool.submit(t.write, alter)
+            engine.wait("the check waits", lambda: "PENDING" in states())
+            writer.query(f"INSERT INTO {t.name}_new VALUES (4, 'FR')")
+        finally:
+            engine.sql(f"KILL QUERY {holder.thread_id()}")
+        altered.exception()
+        writer.commit()
+    engine.sql(f"DROP RESOURCE GROUP {t.short}")
+    with pytest.raises(pymysql.MySQLError, match=r"1213.*writes it"):
+        altered.result()
+    t.refuses(alter, why="cannot move these rows")
 
 
 def test_a_users_own_policy_neither_hides_rows_from_a_swap_nor_tests_hidden_ones(engine):

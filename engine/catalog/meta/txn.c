@@ -347,6 +347,16 @@ static bool missed_auto_increment(struct meta *m, const struct meta_txn_begun *b
 	return t && meta_auto_column(t);
 }
 
+/* So may a RENAME or SWAP, whose policies the write was not checked against. */
+static bool missed_new_name(struct meta *m, const struct meta_txn_request *rq,
+                            const struct meta_txn_begun *b)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(m, b->table);
+	return t && t->policies && t != meta_table(m, rq->db, rq->table);
+}
+
 static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct meta_txn_begun *b,
                       struct err *err)
 {
@@ -385,7 +395,7 @@ static int begin_here(struct meta *m, const struct meta_txn_request *rq, struct 
 		return err_set(err, SQL_ERR(1213),
 		               "Table %s.%s was altered during a failover; try again", rq->db,
 		               rq->table);
-	if (missed_auto_increment(m, b))
+	if (missed_auto_increment(m, b) || missed_new_name(m, rq, b))
 		return meta_txn_conflict(rq->db, rq->table, err);
 	int64_t delay = rq->kind == META_TXN_APPEND ? meta_slowdown_take(b->table) : 0;
 	if (delay)

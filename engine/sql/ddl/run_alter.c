@@ -433,13 +433,13 @@ static int alter_partitions(struct sql_session *s, const struct sql_statement *s
 static int rename_or_swap(struct sql_session *s, const struct sql_statement *st, const char *db,
                           struct err *err)
 {
-	if (sql_new_name_check(s, db, st->name, st->other, err) < 0 ||
-	    (st->swap && sql_new_name_check(s, db, st->other, st->name, err) < 0))
+	_cleanup_json_ json_t *payload = json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
+	                                           st->swap ? "with" : "to", st->other);
+	if (sql_new_name_check(s, db, st->name, st->other, payload, err) < 0 ||
+	    (st->swap && sql_new_name_check(s, db, st->other, st->name, payload, err) < 0))
 		return err->code;
 	return sql_session_submit(s, st->swap ? META_SWAP_TABLES : META_RENAME_TABLE,
-	                          json_pack("{s:s, s:s, s:s}", "db", db, "name", st->name,
-	                                    st->swap ? "with" : "to", st->other),
-	                          err);
+	                          TAKE_PTR(payload), err);
 }
 
 int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,

@@ -3,6 +3,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/apply/guard.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/planner/bind/policy.h"
 #include "engine/sql/query/external/identity.h"
@@ -11,6 +12,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/write/probe.h"
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 /* The probe reads an internal table under this name, because a temporary table could hide its own. */
 #define ROWS "__roost_renamed"
@@ -75,7 +77,7 @@ static bool has_uncommitted_writes(struct meta *m, int64_t table)
 }
 
 int sql_new_name_check(struct sql_session *s, const char *db, const char *table, const char *name,
-                       struct err *err)
+                       json_t *payload, struct err *err)
 {
 	const struct sql_query_context cx = sql_policy_context(s);
 	_cleanup_json_ json_t *gained = NULL, *restrictions = NULL;
@@ -88,6 +90,9 @@ int sql_new_name_check(struct sql_session *s, const char *db, const char *table,
 	meta_rdlock(s->server->meta);
 	const struct meta_table *t = meta_table(s->server->meta, db, table);
 	const int64_t id = t ? t->id : 0;
+	if (t)
+		json_array_append_new(data_member(payload, "unwritten", JSON_ARRAY),
+		                      meta_guard_unwritten(t));
 	meta_rdunlock(s->server->meta);
 	/* The probe cannot read those rows, and they would commit under the new name. */
 	if (has_uncommitted_writes(s->server->meta, id))

@@ -5,8 +5,9 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/session.h"
 
-/* Checks the table of a RENAME, or one table of a SWAP. */
+/* Checks the table of a RENAME, or one table of a SWAP. If it reads the rows, it adds a guard to the command's payload, so that a
+ * write during the check fails the command. */
 int sql_new_name_check(struct sql_session *s, const char *db, const char *table, const char *name,
-                       struct err *err);
+                       json_t *payload, struct err *err);
 int sql_new_name_check_external(struct sql_session *s, const struct sql_external *x,
                                 const char *name, struct err *err);

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/state.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
@@ -10,6 +11,13 @@ json_t *meta_guard(int64_t table, int64_t definition)
 {
 	return json_pack("{s:I, s:o*}", "id", (json_int_t)table, "definition",
 	                 definition == META_ANY_DEFINITION ? NULL : json_integer(definition));
+}
+
+json_t *meta_guard_unwritten(const struct meta_table *t)
+{
+	json_t *entry = meta_guard(t->id, t->definition);
+	json_object_set_new(entry, "version", json_integer(t->version));
+	return entry;
 }
 
 json_t *meta_guarded_note(const struct meta_table *t, const char *property, const char *value)
@@ -26,9 +34,29 @@ static struct meta_table *named(struct meta_state *s, const json_t *payload, con
 	return db && name ? meta_state_table(s, db, name) : NULL;
 }
 
+static int check_unwritten(struct meta_state *s, const json_t *payload, struct err *err)
+{
+	DATA_EACH(entry, json_object_get(payload, "unwritten")) {
+		const struct meta_table *t =
+			meta_state_table_by_id(s, data_get_int(entry, "id", 0));
+		if (!t || t->definition != data_get_int(entry, "definition", -1) ||
+		    t->version != data_get_int(entry, "version", -1))
+			return err_set(
+				err, SQL_ERR(1213),
+				"Could not alter table %.200s.%.200s, because its rows changed "
+				"while they were checked; retry",
+				data_text(payload, "db"), data_text(payload, "name"));
+		if (meta_txns_check_no_writes(s, t, err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
 int meta_guard_check(struct meta_state *s, const json_t *payload, struct err *err)
 {
 	const json_t *guard = json_object_get(payload, "guard");
+	if (s->level >= META_LEVEL_21 && check_unwritten(s, payload, err) < 0)
+		return err->code;
 	if (!guard || s->level < META_LEVEL_16)
 		return 0;
 	const char *name = data_get_str(payload, "name");
