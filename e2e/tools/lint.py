@@ -66,7 +66,7 @@ NARROW = {
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
     "engine/scheduler/profile": LIB[:2] + ["engine/scheduler/admit"],
     "engine/planner/rel": LIB[:2] + ["engine/common/types", "engine/common/exchange", "engine/parser/functions"],
-    "engine/import": LIB[:3] + [f"engine/common/{module}" for module in ("types", "formats", "exchange", "parquet")],
+    "engine/import": LIB[:3] + [f"engine/common/{module}" for module in ("types", "formats", "exchange", "segment", "parquet")],
     "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/import"],
 }
 # Files that register or dispatch to the modules above their own -> the module whose dependencies they have.

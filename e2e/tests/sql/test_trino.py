@@ -199,7 +199,8 @@ def test_random_patterns_match_as_in_a_model_or_fail(engine):
     ("ARRAY[1] IN (SELECT DISTINCT ARRAY[x] FROM (VALUES 1, 2) u(x))", 1), ("ARRAY[3] NOT IN (SELECT ARRAY[1] UNION SELECT ARRAY[2])", 1),
     ("ARRAY[3] IN (SELECT CAST(NULL AS array(int)))", None), ("NULL IN (SELECT ARRAY[1])", None),
     ("MAP(ARRAY[1], ARRAY[2]) IN (SELECT MAP(ARRAY[1], ARRAY[2]))", 1),
-    ("ARRAY[s, nothing] IN (SELECT ARRAY['a', 'b'])", "NULL element"), ("ARRAY[1] NOT IN (SELECT ARRAY[CAST(NULL AS int)])", "NULL element"),
+    ("ARRAY[s, nothing] IN (SELECT ARRAY['a', 'b'])", "NULL element"),
+    ("ARRAY[1] NOT IN (SELECT ARRAY[CAST(NULL AS int)])", "NULL element"),
     ("ARRAY[ROW(1, nothing)] IN (SELECT ARRAY[ROW(1, 'a')])", "NULL element")])
 def test_untranslated_operations_fail_only_where_they_can_differ(engine, expression, value):
     query = rf"SELECT {expression} FROM (VALUES ('acme Ltd 12', '(\d+)$', CAST(NULL AS varchar))) t(s, p, nothing)"

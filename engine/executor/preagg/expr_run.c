@@ -125,9 +125,12 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
                              struct operands x, int64_t *restrict out)
 {
 	const int64_t *a = x.a->values, power = step->value;
+	const bool to_decimal = from->id == XCHG_DOUBLE && step->type.id == XCHG_DECIMAL;
 	if (from->id == XCHG_FLOAT)
 		EACH(stored(widened(a[i])));
-	else if (from->id == XCHG_DOUBLE && step->type.id == XCHG_DECIMAL)
+	else if (to_decimal && step->bound < (int64_t)DUCK_REAL_UNITS_MAX)
+		EACH(llround(preagg_real(a[i]) * (double)power));
+	else if (to_decimal)
 		EACH((int64_t)duck_real_units(preagg_real(a[i]), (int)step->type.scale,
 		                              (double)power));
 	else if (from->id == XCHG_DOUBLE) /* the value of a NULL may be out of range */
