@@ -1,6 +1,6 @@
 /* Computes the column statistics (engine/common/colstats) and the sample of one rowset or object.
  *
- * Only evenly spaced row groups are read. The bounds of fixed-width columns cover all rows, and come from zone maps where possible. */
+ * Of a large file, only evenly spaced row groups are read. The bounds of fixed-width columns cover all rows, and come from zone maps where possible. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -8,13 +8,15 @@
 #include <sys/stat.h>
 
 #include "engine/executor/output/output.h"
-#include "engine/executor/output/stats_small.h"
+#include "engine/executor/output/stats_direct.h"
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/output/stats.h"
 #include "engine/common/colstats/colstats.h"
 #include "lib/data/json.h"
 
 enum { HALF_ROWS = 15 * SEGMENT_GROUP_ROWS, EXTERNAL_HALF_ROWS = HALF_ROWS / 4, SAMPLE_TRIES = 4 };
+/* Up to this size, reading all rows directly costs less than two halves cost DuckDB. */
+enum { DIRECT_ROWS = 4 * HALF_ROWS };
 
 /* == roost_ndv(hash): a sketch as text ======================================================================== */
 static idx_t ndv_size(duckdb_function_info info)
@@ -335,7 +337,11 @@ static int look_directly(struct look *l, const json_t *output, struct err *err)
 		                                    data_get_str(output, "path"), l->bounded };
 	if (!request.source || !l->input->direct || !request.sample_path)
 		return DUCK_STATS_DECLINED;
-	const int rc = duck_stats_small(&request, l->made, err);
+	/* One thread reads all rows, and would wait for each part of a large object. */
+	const bool has_parquet = request.source->parts.n && request.source->parts.v->is_parquet;
+	if (l->rows > (has_parquet || !l->bounded ? EXTERNAL_HALF_ROWS : DIRECT_ROWS))
+		return DUCK_STATS_DECLINED;
+	const int rc = duck_stats_direct(&request, l->made, err);
 	l->seen = rc == 0 ? l->rows : 0;
 	return rc;
 }

@@ -227,7 +227,7 @@ static void long_strings_are_cut_in_the_sample(void **state)
 }
 
 /* A DOUBLE column leaves the whole file to DuckDB. */
-static void small_files_have_the_statistics_of_duckdb(void **state)
+static void direct_statistics_are_those_of_duckdb(void **state)
 {
 	static const char *const cases[][2] = {
 		{ "BOOLEAN", "i % 3 = 0" },
@@ -243,9 +243,11 @@ static void small_files_have_the_statistics_of_duckdb(void **state)
 		{ "DATE", "DATE '1969-12-01' + CAST(i AS INTEGER)" },
 		{ "TIMESTAMP", "TIMESTAMP '1969-12-31 23:59:50' + to_milliseconds(i * 250)" },
 		{ "VARCHAR", "repeat('ö', i % 90) || repeat('z', i % 7)" },
+		{ "VARCHAR", "'v' || i * 7919 % 9001" },
+		{ "VARCHAR", "md5(CAST(i AS VARCHAR))" },
 		{ "VARCHAR", "CAST(NULL AS VARCHAR)" },
 	};
-	enum { MANY_ROWS = 20000, FEW_ROWS = 100 };
+	enum { MANY_ROWS = 40000, FEW_ROWS = 100 };
 	(void)state;
 	_cleanup_buf_ struct buf items = BUF_INIT(DUCK_SQL_MAX);
 	_cleanup_buf_ struct buf types = BUF_INIT(DUCK_SQL_MAX);
@@ -277,6 +279,36 @@ static void small_files_have_the_statistics_of_duckdb(void **state)
 	}
 }
 
+static void sampled_rows_are_whole_distinct_and_shuffled(void **state)
+{
+	enum { ROWS = 40000, FIRST = 100 };
+	(void)state;
+	_cleanup_(colstats_freep) struct colstats *t = colstats_of(
+		"SELECT i, if(i % 3 = 0, NULL, CAST(i AS VARCHAR)) FROM range(40000) r(i)", true,
+		"[{\"name\":\"a\",\"type\":\"BIGINT\"},{\"name\":\"b\",\"type\":\"VARCHAR\"}]");
+	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
+	struct xchg_block block;
+	size_t n = 0;
+	assert_int_equal(xchg_reader_open_mem(t->sample.p, t->sample.len, &r, NULL), 0);
+	assert_int_equal(xchg_reader_next(r, &block, NULL), 0);
+	assert_int_equal(block.rows, COLSTATS_SAMPLE_ROWS);
+	const struct xchg_column *columns = xchg_reader_columns(r, &n);
+	autofree bool *seen = xcalloc(ROWS, sizeof(*seen));
+	int late = 0;
+	for (uint32_t row = 0; row < block.rows; row++) {
+		_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
+		const int64_t i = ((const int64_t *)(const void *)block.columns[0].data)[row];
+		autofree char *expected = xasprintf("%lld", (long long)i);
+		assert_int_equal(xchg_cell_text(&columns[1], &block.columns[1], row, &text),
+		                 i % 3 != 0);
+		assert_string_equal(buf_cstr(&text), i % 3 ? expected : "");
+		assert_false(seen[i]);
+		seen[i] = true;
+		late += row < FIRST && i >= ROWS / 2;
+	}
+	assert_in_range(late, 15, 85); /* These are seven standard deviations. */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -285,7 +317,8 @@ int main(void)
 		cmocka_unit_test(bounds_are_exact_for_each_type),
 		cmocka_unit_test(no_rows_and_nothing_but_null),
 		cmocka_unit_test(wide_rows_give_a_smaller_sample),
-		cmocka_unit_test(small_files_have_the_statistics_of_duckdb),
+		cmocka_unit_test(direct_statistics_are_those_of_duckdb),
+		cmocka_unit_test(sampled_rows_are_whole_distinct_and_shuffled),
 		cmocka_unit_test(long_strings_are_cut_in_the_sample),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);

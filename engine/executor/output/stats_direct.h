@@ -1,8 +1,9 @@
-/* Computes the statistics and the sample of a small file without DuckDB, whose planning would take ten times as long as the work.
+/* Computes the statistics and the sample of all rows of a file without DuckDB. That spares a small file the planning of four
+ * statements, and a large one most of its strings, since pages have dictionaries.
  *
  * The hashes and the texts of the bounds are DuckDB's, so the results merge with those of stats.c. Thread: the task's. */
-#ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_SMALL_H
-#define ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_SMALL_H
+#ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_DIRECT_H
+#define ROOST_ENGINE_EXECUTOR_OUTPUT_STATS_DIRECT_H
 
 #include <jansson.h>
 
@@ -22,7 +23,7 @@ struct duck_stats_request {
 };
 
 /* Sets nulls, ndv, min and max in each item of `described`, and writes the sample. Returns DUCK_STATS_DECLINED, and changes nothing, if
- * the file is too large or has a type or a value that only DuckDB can describe. */
-int duck_stats_small(const struct duck_stats_request *request, json_t *described, struct err *err);
+ * the file has a type or a value that only DuckDB can describe, or rows too wide for a whole sample. */
+int duck_stats_direct(const struct duck_stats_request *request, json_t *described, struct err *err);
 
 #endif
