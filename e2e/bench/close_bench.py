@@ -87,11 +87,12 @@ class Close:
         return self.duck.sql(sql.replace("lake.d.", "")).to_arrow_table()
 
     def compare(self, run: Run, title: str) -> None:
-        expected = run.expected()
-        self.duck.register("actual", run.actual())
+        actual, expected = run.actual(), run.expected()
+        self.duck.register("actual", actual)
         self.duck.register("expected", expected)
-        extra, missing = self.theirs("FROM actual EXCEPT ALL FROM expected"), self.theirs("FROM expected EXCEPT ALL FROM actual")
-        if extra or missing or not expected.num_rows:
+        extra = self.theirs("FROM actual EXCEPT ALL FROM expected")
+        if extra or actual.num_rows != expected.num_rows or not expected.num_rows:
+            missing = self.theirs("FROM expected EXCEPT ALL FROM actual")
             raise ValueError(f"{title}: of {expected.num_rows} rows, only Roost has {extra[:3]}, and only DuckDB has {missing[:3]}")
 
     def load(self, rows: int) -> None:
@@ -182,8 +183,8 @@ class Close:
             statements = [close_clients.insert_text(table, rows) for rows in batches]
         else:
             for n, rows in enumerate(batches):
-                self.duck.register(f"batch{n}", pa.table(dict(zip(COLUMNS, zip(*rows, strict=True), strict=True))))
-            statements = [f"INSERT INTO {table} FROM batch{n}" for n in range(step.batches)]
+                self.duck.register(f"batch{number}_{n}", pa.table(dict(zip(COLUMNS, zip(*rows, strict=True), strict=True))))
+            statements = [f"INSERT INTO {table} FROM batch{number}_{n}" for n in range(step.batches)]
 
         def send() -> None:
             for rows in batches:
