@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <sys/param.h>
 
 #include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr.h"
@@ -14,6 +15,7 @@ enum {
 	DENSE_CODES_MIN = 4096, /* so many are cheap, however few the rows */
 	DENSE_CODES_MAX = 1 << 22,
 	DENSE_ROWS_PER_CODE = 4,
+	DENSE_CODES_PER_VALUE = 4,
 	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
 	SAMPLED_GROUPS = 3,
@@ -88,6 +90,16 @@ static int open_elements(struct preagg_key *k, const struct preagg_job *job, str
 	                                       k->about->name);
 }
 
+/* Whether integers are their own codes. A task that reads a part of a table may have few rows for each key of a join. If the keys fill
+ * their range, a dictionary would then be as large as that range, and cost a hash for each row. */
+static bool is_dense(const json_t *key, uint64_t span, uint64_t rows)
+{
+	const uint64_t values = (uint64_t)data_get_int(key, "values", 0);
+	const bool fills_range = span / DENSE_CODES_PER_VALUE < MIN(values, rows);
+	return span < DENSE_CODES_MAX &&
+	       (span < DENSE_CODES_MIN + rows / DENSE_ROWS_PER_CODE || fills_range);
+}
+
 int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const json_t *json,
                     struct err *err)
 {
@@ -123,8 +135,7 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 		return 0;
 	if (k->about->type.id == XCHG_TIMESTAMP && data_get_int(json, "seconds", 0))
 		return open_truncated(k, z, data_get_int(json, "seconds", 0), err);
-	if (k->about->type.kind == SEGMENT_INT && span < DENSE_CODES_MAX &&
-	    span < DENSE_CODES_MIN + s->rows / DENSE_ROWS_PER_CODE) {
+	if (k->about->type.kind == SEGMENT_INT && is_dense(json, span, s->rows)) {
 		k->min = z.min;
 		k->max_code = z.min <= z.max ? (uint32_t)span + 1 : 0;
 		return 0;

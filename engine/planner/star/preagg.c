@@ -207,9 +207,10 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
 	if (k->unnests)
 		json_object_set_new(json, "unnests", json_true());
 	if (k->matches > 0)
-		json_object_update_new(json, json_pack("{s:I, s:I}", "matches",
-		                                       (json_int_t)k->matches + 1, "values",
-		                                       (json_int_t)plan_star_values(x, k->col)));
+		json_object_set_new(json, "matches", json_integer((json_int_t)k->matches + 1));
+	if (k->matches > 0 || (data_get(json, "inputs.0") && json_object_get(json, "column")))
+		json_object_set_new(json, "values",
+		                    json_integer((json_int_t)plan_star_values(x, k->col)));
 	json_object_update_new(json, json_pack("{s:I, s:i, s:I, s:I}", "id",
 	                                       (json_int_t)(k - x->keys), "seconds", k->seconds,
 	                                       "attributes", (json_int_t)k->attributes.n,
