@@ -3,6 +3,7 @@
  *   {order: "none", "sorted" or "inner" (only a subquery sorts),
  *    plain: bool (a SELECT without WITH and set operations), limit: bool (it has LIMIT, OFFSET or a sample), star: bool (it has *),
  *    listed: bool? (it returns its only input, the rows of INSERT … VALUES, and no key repeats),
+ *    merges: true? (it aggregates its only input, the partial rows of the query cache, and joins nothing),
  *    wide: true? (a query block has many columns), many_distinct: true? (it has many DISTINCT aggregates),
  *    inputs: {name: {from: SPAN? (the input and its aliases), end: int? (of the WHERE after it),
  *                    where: [{at: SPAN, filter: FILTER?}…]? (the conjuncts there that read only this input),

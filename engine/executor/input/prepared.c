@@ -31,7 +31,7 @@ enum { SEEN_SLOTS = 1024 };
 enum { LISTED_BYTES_MAX = 1 << 20 }; /* A prepared statement holds its whole result. */
 
 struct duck_prepared {
-	_Atomic uint64_t seen[SEEN_SLOTS]; /* hashes of statements over groups */
+	_Atomic uint64_t seen[SEEN_SLOTS]; /* The hashes that recurs() has seen. */
 	pthread_mutex_t lock;
 	VEC(struct duck_statement *) all;
 };
@@ -306,6 +306,12 @@ static bool execute(const struct duck_statement *s, duckdb_result *ret)
 	return good;
 }
 
+/* A statement that runs once is not worth a connection of its own. */
+static bool recurs(struct duck_prepared *r, uint64_t hash)
+{
+	return atomic_exchange(&r->seen[hash % SEEN_SLOTS], hash) == hash;
+}
+
 bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret)
 {
 	struct duck_prepared *r = t->session.duck->ready;
@@ -315,7 +321,7 @@ bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret)
 	if (!groups || groups->rows > DUCK_PREPARED_ROWS || t->statement)
 		return false;
 	const uint64_t hash = groups_hash(t->fragment, groups);
-	if (atomic_exchange(&r->seen[hash % SEEN_SLOTS], hash) != hash)
+	if (!recurs(r, hash))
 		return false;
 	struct duck_statement *s = t->statement = acquire(r, t->fragment, hash, &made);
 	if (!s)
@@ -336,55 +342,93 @@ bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret)
 }
 
 /* The comment makes the column types a part of the statement's key. */
-static void add_statement(struct buf *sql, const char *select, const struct xchg_reader *rows)
+static void add_types(struct buf *sql, const struct xchg_reader *rows)
 {
 	size_t n = 0;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &n);
-	(void)buf_addf(sql, "SELECT __roost_rows FROM (%s\n) AS __roost_rows --", select);
+	(void)buf_adds(sql, "\n--");
 	for (size_t i = 0; i < n; i++)
 		(void)buf_addf(sql, " %d,%d,%d", (int)columns[i].type, (int)columns[i].precision,
 		               (int)columns[i].scale);
 }
 
-/* Runs a statement over the task's only input, an exchange. */
-static bool run_on_rows(struct duck_task *t, const char *select, duckdb_result *ret)
+/* Returns NULL unless the task's only input is one small exchange file. */
+static struct xchg_reader *open_small_input(const struct duck_task *t)
 {
-	static char lent_select[] = DUCK_LENT_SELECT;
-	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_PREPARED_BYTES);
+	struct xchg_reader *rows = NULL;
+	if (t->inputs.n == 1 && t->inputs.v->token && !t->statement &&
+	    t->input_bytes <= LISTED_BYTES_MAX)
+		(void)duck_scan_open(t->inputs.v->token, &rows, &(struct err)ERR_INIT);
+	return rows;
+}
+
+/* Runs a statement in which `lent`, a SELECT of roost_lent(), replaces the task's only input. */
+static bool run_on_rows(struct duck_task *t, struct buf *sql, char *lent, struct xchg_reader *rows,
+                        duckdb_result *ret)
+{
 	struct duck_input *in = t->inputs.v;
 	bool made = false;
-	if (duck_scan_open(in->token, &rows, &(struct err)ERR_INIT) < 0)
+	add_types(sql, rows);
+	if (sql->overflow)
 		return false;
-	add_statement(&sql, select, rows);
 	struct duck_statement *s = t->statement =
-		sql.overflow
-			? NULL
-			: acquire(t->session.duck->ready, sql.p, str_hash(buf_str(&sql), 0), &made);
+		acquire(t->session.duck->ready, sql->p, str_hash(buf_str(sql), 0), &made);
 	if (!s)
 		return false;
-	char *own_select = in->select;
-	in->select = lent_select;
+	const struct duck_input own = *in;
+	in->select = lent;
+	in->direct = false;
 	s->lent.rows = rows;
 	duck_lent_use(&s->lent);
 	if (made)
-		prepare(t->session.duck, s, sql.p);
+		prepare(t->session.duck, s, sql->p);
 	atomic_store(&t->session.other, s->con); /* from here on a cancel reaches it */
 	const bool good = s->prepared && !atomic_load(&t->session.cancelled) && execute(s, ret);
 	duck_lent_use(NULL);
 	s->lent.rows = NULL;
-	in->select = own_select;
+	*in = own;
 	return good;
+}
+
+bool duck_prepared_merge(struct duck_task *t, duckdb_result *ret)
+{
+	if (!data_get_bool(t->form, "merges", false) ||
+	    !recurs(t->session.duck->ready, str_hash(str_of(t->fragment), 0)))
+		return false;
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = open_small_input(t);
+	if (!rows || xchg_reader_rows(rows) > DUCK_PREPARED_ROWS)
+		return false;
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_PREPARED_BYTES), lent = BUF_INIT(DUCK_SQL_MAX);
+	size_t n = 0;
+	const struct xchg_column *columns = xchg_reader_columns(rows, &n);
+	(void)buf_adds(&lent, DUCK_LENT_SELECT " AS lent(");
+	for (size_t i = 0; i < n; i++) {
+		if (columns[i].type == XCHG_NULL || columns[i].type == XCHG_NESTED)
+			return false; /* roost_lent() returns these as strings. */
+		duck_ident(&lent, columns[i].name);
+		(void)buf_adds(&lent, i + 1 < n ? ", " : ")");
+	}
+	(void)buf_adds(&sql, t->fragment);
+	return run_on_rows(t, &sql, lent.p, rows, ret);
+}
+
+static bool run_listed(struct duck_task *t, const char *select, duckdb_result *ret)
+{
+	static char lent[] = DUCK_LENT_SELECT;
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows =
+		data_get_bool(t->form, "listed", false) ? open_small_input(t) : NULL;
+	if (!rows)
+		return false;
+	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_PREPARED_BYTES);
+	(void)buf_addf(&sql, "SELECT __roost_rows FROM (%s\n) AS __roost_rows", select);
+	return run_on_rows(t, &sql, lent, rows, ret);
 }
 
 int duck_prepared_emit(struct duck_task *t, const char *select, struct duck_emit *e,
                        struct err *err)
 {
-	const bool is_small = data_get_bool(t->form, "listed", false) && t->inputs.n == 1 &&
-	                      t->inputs.v->token && !t->statement &&
-	                      t->input_bytes <= LISTED_BYTES_MAX;
 	duckdb_result result = { 0 };
-	if (!is_small || !run_on_rows(t, select, &result))
+	if (!run_listed(t, select, &result))
 		return duck_emit(&t->session, select, e, err);
 	void *arg = e->for_source ? e->for_source(e->arg) : e->arg;
 	int rc = 0;

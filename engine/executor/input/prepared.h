@@ -27,6 +27,8 @@ void duck_prepared_free(struct duck_prepared *r);
 bool duck_prepared_select(struct duck_task *t, int rows, duckdb_result *ret);
 /* Likewise all rows of a recurring statement that reads only a scan's groups, of which there are at most DUCK_PREPARED_ROWS. */
 bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret);
+/* Likewise for a statement that merges as few rows of the query cache (form.h's `merges`). */
+bool duck_prepared_merge(struct duck_task *t, duckdb_result *ret);
 /* duck_emit() with take_vector. A statement over a few rows of INSERT … VALUES (form.h's `listed`) is planned once for all such rows. */
 int duck_prepared_emit(struct duck_task *t, const char *select, struct duck_emit *e,
                        struct err *err);

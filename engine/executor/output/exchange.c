@@ -374,7 +374,7 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 static int run_prepared(struct duck_task *t, struct sink *s, struct err *err)
 {
 	duckdb_result result = { 0 };
-	if (!duck_prepared_groups(t, &result))
+	if (!duck_prepared_groups(t, &result) && !duck_prepared_merge(t, &result))
 		return MANY;
 	int rc = duck_columns_of_result(&result, &s->columns) ? open_sink(s, err) : MANY;
 	if (rc == MANY)
@@ -430,9 +430,9 @@ int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *repl
 	s.routed = route != NULL;
 	if (route && duck_route(t, route, partitions, err) < 0)
 		return err->code;
-	int rc = route ? MANY : run_at_once(t, &s, err);
+	int rc = route ? MANY : run_prepared(t, &s, err);
 	if (rc == MANY && !route)
-		rc = run_prepared(t, &s, err);
+		rc = run_at_once(t, &s, err);
 	if (rc == MANY)
 		rc = run_emitted(t, &s, err);
 	if (rc == MANY)
