@@ -85,6 +85,49 @@ def test_ranges_share_the_partitions_that_they_cover(e):
         assert pieces(e, f"SELECT avg(m) FROM months WHERE {condition}") == want, condition
 
 
+def partial_tasks(e, sql, **options):
+    return int(e.sql(f"EXPLAIN {sql}", **{"database": "c", "init_command": ON} | options)[0][3])
+
+
+PARTITIONS = {  # of the values NULL and 0 to 11, and whether their bounds tell the rows apart
+    "ranges": ("RANGE(p) (PARTITION a VALUES LESS THAN ('3'), PARTITION b VALUES LESS THAN ('6'), PARTITION c VALUES LESS THAN ('10'), "
+               "PARTITION z VALUES LESS THAN MAXVALUE)", True),
+    "adjacent": ("LIST(p) (PARTITION z VALUES IN ('10', '11'), PARTITION a VALUES IN ('0', '1', '2'), "
+                 "PARTITION b VALUES IN ('3', '4', '5'), PARTITION c VALUES IN ('6', '7', '8', '9'))", True),
+    "interleaved": ("LIST(p) (PARTITION z VALUES IN ('10', '2'), PARTITION a VALUES IN ('0', '1', '11'), "
+                    "PARTITION b VALUES IN ('3', '4', '5'), PARTITION c VALUES IN ('6', '7', '8', '9'))", False),
+}
+
+
+@pytest.mark.parametrize("name", PARTITIONS)
+def test_one_task_computes_the_entries_of_many_partitions(e, name):
+    partitions, is_ordered = PARTITIONS[name]
+    e.sql(f"CREATE TABLE c.{name}_of (p INT, v INT) PARTITION BY {partitions} DISTRIBUTED BY HASH(v) BUCKETS 1")
+    null = "if(range % 7 = 0, NULL, range % 12)" if name == "ranges" else "range % 12"
+    e.sql(f"INSERT INTO c.{name}_of SELECT {null}, range FROM range(240)")
+    reports = [f"SELECT v % 3, count(*), sum(v), count(p) FROM {name}_of {{}} GROUP BY 1",
+               f"SELECT count(*), avg(v), max(p) FROM {name}_of {{}}"]
+    for report in reports:
+        assert partial_tasks(e, report.format("")) == (1 if is_ordered else 4)
+        assert [pieces(e, report.format("")) for _ in range(2)] == [(0, 4), (4, 4)]
+        assert pieces(e, report.format("WHERE p >= 3 AND p < 10"))[0] == 2
+    e.sql(f"ALTER TABLE c.{name}_of DROP PARTITION b FORCE")
+    assert [pieces(e, report.format("")) for report in reports] == [(3, 3)] * 2
+
+
+def test_a_restricted_user_sees_no_bounds_of_partitions(e):
+    e.sql("CREATE TABLE c.clients (client INT NOT NULL, owner VARCHAR(9)) PARTITION BY (client) DISTRIBUTED BY HASH(owner) BUCKETS 1")
+    e.sql("INSERT INTO c.clients VALUES (1, 'ann'), (4711, 'bob'), (9000, 'ann')")
+    report = "SELECT sum(client) FROM clients"
+    assert "4711" in str(e.sql(f"EXPLAIN {report}", database="c", init_command=ON))
+    for sql in ("CREATE USER ann", "GRANT SELECT ON c.clients TO ann",
+                "CREATE ROW ACCESS POLICY own AS (owner VARCHAR(9)) RETURNS BOOLEAN -> owner = 'ann'",
+                "ALTER TABLE clients ADD ROW ACCESS POLICY own ON (owner)"):
+        e.sql(sql, database="c")
+    plan = str(e.sql(f"EXPLAIN {report}", database="c", init_command=ON, user="ann"))
+    assert "query cache: 0 of 3" in plan and "4711" not in plan
+
+
 def test_small_files_stay_with_their_partition(e):
     e.sql(f"CREATE TABLE c.uneven (d DATE NOT NULL, v INT) {MONTHS} DISTRIBUTED BY HASH(v) BUCKETS 1")
     for rows in (1200, 12):
@@ -135,8 +178,8 @@ def test_entries_survive_compaction(e, form):
 
 @pytest.mark.long("limits")
 def test_on_request_a_first_run_has_one_task_and_later_ranges_share(e):
-    e.sql("CREATE TABLE c.days (p INT NOT NULL, v TINYINT) PARTITION BY RANGE(p) (START ('0') END ('8') EVERY (1)) "
-          "DISTRIBUTED BY HASH(p) BUCKETS 1")
+    """With two partition columns, each entry needs a task of its own."""
+    e.sql("CREATE TABLE c.days (p INT NOT NULL, v TINYINT NOT NULL) PARTITION BY (p, v) DISTRIBUTED BY HASH(p) BUCKETS 1")
     e.sql("INSERT INTO c.days SELECT range >> 22, 1 FROM range(7 << 22)")
     asked = "SET enable_query_cache = true, roost_enable_result_cache = false"
 
@@ -184,6 +227,17 @@ def test_a_costly_report_is_cached_among_cheap_ones_of_the_same_statement(e, buc
         assert e.scalar(f"{report}20999999") == 1
     assert stat(e)["hit_count"] > before
     e.sql(f"DROP TABLE {table} FORCE")
+
+
+def test_the_first_burst_of_a_report_shares_its_entries(e):
+    e.sql("CREATE TABLE c.burst (p INT NOT NULL, k BIGINT) PARTITION BY (p) DISTRIBUTED BY HASH(k) BUCKETS 1")
+    e.sql("INSERT INTO c.burst SELECT range % 8, range FROM range(6000000)")
+    report = "SELECT count(*), max(sin(k) + ln(k + 1) + tan(k)) > 0 FROM c.burst WHERE p >= {}"
+    with ThreadPoolExecutor(6) as pool:
+        assert set(pool.map(e.sql, [report.format(0)] * 6)) == {((6000000, 1),)}
+    assert "query cache: 7 of 7" in told(e, report.format(1), None)
+    assert e.sql(report.format(1)) == ((5250000, 1),)
+    e.sql("DROP TABLE c.burst FORCE")
 
 
 def test_equal_misses_compute_once(e):

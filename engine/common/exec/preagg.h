@@ -55,7 +55,12 @@ enum {
 	PREAGG_FIRST_MAX = 100
 };
 
-enum preagg_summaries { PREAGG_SUMMARIES_OFF, PREAGG_SUMMARIES_AUTO, PREAGG_SUMMARIES_FORCE };
+enum preagg_summaries {
+	PREAGG_SUMMARIES_OFF,
+	PREAGG_SUMMARIES_AUTO,
+	PREAGG_SUMMARIES_FORCE,
+	PREAGG_SUMMARIES_READ, /* The scan uses those that exist, and builds none. */
+};
 /* From a value of roost_scan_summaries; -1 for any other text. */
 int exec_summaries_named(const char *text);
 /* Returns true if the period of a MATCH may have this type. */

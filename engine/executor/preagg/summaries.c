@@ -27,6 +27,8 @@ static double scan_ns(const struct preagg_summarizer *x)
 
 static bool is_due(const struct preagg_summarizer *x, const struct preagg_file *f)
 {
+	if (x->reads_only)
+		return false;
 	return x->forced || (!f->is_queued && preagg_budget_allows(f->account, build_ns(f)));
 }
 
@@ -55,6 +57,7 @@ void preagg_summaries_open(struct preagg *p)
 	struct preagg_summarizer *x = p->summarizer = xcalloc(1, sizeof(*x));
 	x->preagg = p;
 	x->forced = mode == PREAGG_SUMMARIES_FORCE;
+	x->reads_only = mode == PREAGG_SUMMARIES_READ;
 	for (size_t i = 0; i < s->units.n; i++)
 		rows += s->units.v[i].size;
 	x->passing = (double)s->estimate / (double)rows;
@@ -186,7 +189,7 @@ static int begin_builds(struct preagg_summarizer *x, struct err *err)
 /* After the scan, its time is known and its pages are in the caches. */
 static void continue_builds(struct preagg_summarizer *x, bool has_scanned)
 {
-	if (!x || !x->files.n || x->forced || x->has_continued)
+	if (!x || !x->files.n || x->forced || x->reads_only || x->has_continued)
 		return;
 	size_t n = 0;
 	autofree struct preagg_file **queued = list_missing(x, true, &n);

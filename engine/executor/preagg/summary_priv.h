@@ -77,6 +77,7 @@ struct preagg_file { /* a part of the source that may have a summary */
 struct preagg_summarizer {
 	struct preagg *preagg;
 	bool forced, expected, has_filters;
+	bool reads_only;    /* See PREAGG_SUMMARIES_READ. */
 	bool has_continued; /* True if the run has done its share of building. */
 	/* The start of the run, and the time that it has spent on builds before its scan. */
 	int64_t began_us, building_us;

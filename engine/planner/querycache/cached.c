@@ -3,8 +3,9 @@
  * The digest is of the partial statement, the rows of the other tables, and those conjuncts of its WHERE that do not hold for all
  * of the partition: so ranges of dates share the partitions that they cover. Tasks always run the whole statement.
  *
- * An entry for each partition costs a task for each. A query's first run therefore makes coarse entries, which serve only the same
- * conjuncts; finer ones follow when it returns with another range or after a change, in the background unless its hits pay for them.
+ * An entry for each partition costs its partial groups, and without labels (labels.h) also a task. If that is too much, a query first gets
+ * coarse entries, which serve only the same conjuncts; finer ones follow when it returns with another range or after a change, in the
+ * background unless its hits pay for them.
  * Unless the session asks for the cache, worth.h decides whether a run uses it. */
 #include <math.h>
 #include <string.h>
@@ -13,7 +14,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/planner/querycache/lake_partitions.h"
-#include "engine/planner/querycache/split.h"
+#include "engine/planner/querycache/cached_priv.h"
 #include "engine/planner/querycache/worth.h"
 #include "engine/planner/placement/statistics.h"
 #include "engine/scheduler/cache/uncached.h"
@@ -22,39 +23,14 @@
 #include "lib/data/json.h"
 
 enum {
-	ENTRIES_WANTED = 64, /* of a query, about: each costs a task */
-	TIER_RATIO = 8,
-	TIERS = 4,
 	HIT_MS = 5,
-	COARSE_ROWS = 256 << 20,
 	TASK_ROWS = 4 << 20, /* that a scan aggregates for the fixed cost of a task */
-	SPLIT_ROWS = 16 << 20,
-	PARTIAL_ROWS_MAX = 16 << 20, /* that one node merges */
-};
-
-struct variant {
-	uint64_t holding; /* bits: the conjuncts that are left out */
-	char digest[CACHE_DIGEST_LEN + 1];
-};
-
-struct cached {
-	struct planner *p;
-	const char *why;
-	json_t *select, *conjuncts;
-	struct plan_split split;
-	const struct plan_scan *fact;
-	struct meta_partitions *lake_partitions; /* of an external fact table, or NULL */
-	struct plan_cached_range *ranges;
-	size_t n;
-	VEC(struct variant) variants;
-	struct cache_rows rows;
-	struct plan_pin pin;
-	bool coarse;
 };
 
 static void cached_free(struct cached *c)
 {
 	json_decref(c->conjuncts);
+	json_decref(c->label);
 	plan_split_free(&c->split);
 	meta_partitions_free(c->lake_partitions);
 	free(c->ranges);
@@ -280,9 +256,8 @@ static int by_id(const void *a, const void *b)
 	return (x->origin > y->origin) - (x->origin < y->origin);
 }
 
-/* Sorts the scan ranges. */
-static struct cache_key key_of(const struct cached *c, size_t variant,
-                               struct plan_cached_range *some, size_t n)
+struct cache_key plan_cached_key(const struct cached *c, size_t variant,
+                                 struct plan_cached_range *some, size_t n)
 {
 	struct cache_key key = { .ranges = xcalloc(n, sizeof(uint64_t)), .n = n };
 	plan_set_origins(c->fact->table, some, n);
@@ -317,8 +292,6 @@ static const char *list_ranges(struct cached *c)
 		any |= c->variants.v[i].holding;
 	size_t family = variant_of(c, statement, any);
 	memcpy(c->p->dag->cached.family, c->variants.v[family].digest, CACHE_DIGEST_LEN + 1);
-	c->coarse = c->p->in->cache->adaptive &&
-	            !cache_has_seen(c->p->in->cache->store, c->p->dag->cached.family);
 	for (size_t i = 0; i < c->variants.n; i++)
 		if (cache_is_refused(c->p->in->cache->store, c->variants.v[i].digest))
 			return "its partial results were over query_cache_entry_max_rows or _bytes";
@@ -330,7 +303,7 @@ static size_t find(struct cached *c, size_t variant, struct plan_cached_range *s
 	if (!cache_has_entries(c->p->in->cache->store, c->variants.v[variant].digest))
 		return 0;
 	autofree bool *covered = xcalloc(n, sizeof(*covered));
-	struct cache_key key = key_of(c, variant, some, n);
+	struct cache_key key = plan_cached_key(c, variant, some, n);
 	size_t hits = 0;
 	plan_cache_find(c->p->in->cache->store, &key, covered, &c->rows);
 	free(key.ranges);
@@ -364,170 +337,78 @@ static size_t look_up(struct cached *c)
 	return hits;
 }
 
-/* ---- what is not ---- */
+/* ---- whether to compute the rest ---- */
 
-/* A partition that is cheap to compute again stays in one tier. Its small scan ranges would otherwise share an entry with those of other
- * partitions, which serves no narrower range. The scan ranges are sorted by partition. */
-static void unify_tiers(struct cached *c, int64_t missing_rows)
+static bool returns_all_groups(const struct cached *c)
 {
-	const struct plan_cached_range *end = c->ranges + c->n;
-	for (struct plan_cached_range *first = c->ranges, *at = first; first < end && !first->kept;
-	     first = at) {
-		const struct plan_cached_range *largest = first;
-		int64_t rows = 0;
-		for (; at < end && !at->kept && at->partition == first->partition; at++) {
-			rows += at->rows;
-			largest = at->rows > largest->rows ? at : largest;
-		}
-		for (; rows <= missing_rows / TIER_RATIO && first < at; first++)
-			first->tier = largest->tier;
-	}
+	DATA_EACH(modifier, json_object_get(c->select, "modifiers"))
+		if (!data_is(modifier, "type", "ORDER_MODIFIER"))
+			return false;
+	return c->select == c->p->q->node &&
+	       !json_is_object(json_object_get(c->select, "having")) &&
+	       json_array_size(json_object_get(c->select, "group_expressions")) ==
+	               json_array_size(json_object_get(c->split.partial, "group_expressions"));
 }
 
-/* Small scan ranges are soon compacted with new rows, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
-static int64_t order_missing(struct cached *c, size_t only_node)
+/* Describes a run that computes the missing entries, coarse or by partition. */
+static struct plan_cache_use use_of(struct cached *c, bool coarse)
 {
-	int64_t largest = 0, rows = 0;
-	if (!c->coarse) /* for unify_tiers(), before nodes and tiers affect the order */
-		plan_sort_ranges(c->ranges, c->n);
-	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
-		largest = !at->kept && at->rows > largest ? at->rows : largest;
-		rows += at->kept ? 0 : at->rows;
-	}
-	for (struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
-		at->node = c->pin.nodes ? c->pin.nodes[at->at] : only_node;
-		for (int64_t size = largest / TIER_RATIO; size > at->rows && at->tier + 1 < TIERS;
-		     size /= TIER_RATIO)
-			at->tier++;
-		if (c->coarse) {
-			at->variant = 0;
-			at->tier /= TIERS / 2;
-		}
-	}
-	if (!c->coarse)
-		unify_tiers(c, rows);
-	plan_sort_ranges(c->ranges, c->n);
-	return rows;
-}
-
-/* About how many tasks compute the missing entries by partition. */
-static size_t count_tasks(struct cached *c)
-{
-	int64_t rows = 0;
-	size_t tasks = 0;
-	plan_sort_ranges(c->ranges, c->n);
-	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n && !at->kept;
-	     at++) {
-		if (!tasks ||
-		    (at->partition != at[-1].partition &&
-		     (rows >= c->p->in->cache->least_rows || at->variant != at[-1].variant))) {
-			tasks += tasks <= ENTRIES_WANTED;
-			rows = 0;
-		}
-		rows += at->rows;
-	}
-	return tasks;
-}
-
-static enum plan_cache_choice choose(struct cached *c)
-{
-	const struct plan_input *in = c->p->in;
 	const struct coord_dag *d = c->p->dag;
-	const struct cache_uncached before = cache_uncached(in->cache->store, d->cached.family);
+	const struct cache_uncached before =
+		cache_uncached(c->p->in->cache->store, d->cached.family);
 	struct plan_cache_use use = { .work_ms = before.row_ms > 0
 		                                         ? before.row_ms * (double)d->cost.scan_rows
 		                                         : (double)d->cost.work_ms,
-		                      .background_tasks = count_tasks(c),
+		                      .background_tasks = plan_count_missing_tasks(c),
 		                      .uncached_runs = before.runs };
 	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
 		use.rows += at->rows;
 		use.hit_rows += at->kept ? at->rows : 0;
 	}
-	use.tasks = c->coarse ? !!use.background_tasks : use.background_tasks;
+	use.tasks = coarse ? !!use.background_tasks : use.background_tasks;
+	/* Each of many tasks repeats the joins, which can cost far more than a whole burst. */
+	use.running = use.tasks == 1 ? before.running : 0;
+	const size_t entries = c->label && !coarse ? c->n_labels : use.tasks;
+	const bool is_measured = before.row_ms > 0 && returns_all_groups(c);
+	const double groups = is_measured ? (double)before.result_rows : most_groups(c);
+	use.groups = use.hit_rows ? (double)c->rows.rows : groups * (double)entries;
+	return use;
+}
+
+/* A session that asks for the cache gets entries whatever they cost. */
+static bool is_asked(const struct cached *c)
+{
+	return !c->p->in->cache->scan_rows || c->p->in->cache->verify;
+}
+
+static bool begins_coarse(struct cached *c)
+{
+	const struct coord_cache *with = c->p->in->cache;
+	if (!with->adaptive || cache_has_seen(with->store, c->p->dag->cached.family))
+		return false;
+	if (!c->label || is_asked(c))
+		return true;
+	const struct plan_cache_use fine = use_of(c, false);
+	return fine.groups > (double)with->entry_rows || plan_cache_choose(&fine) != PLAN_CACHE_NOW;
+}
+
+static enum plan_cache_choice choose(struct cached *c)
+{
+	const struct plan_input *in = c->p->in;
+	plan_label_missing(c);
+	const bool coarse = begins_coarse(c);
+	const struct plan_cache_use use = use_of(c, coarse);
+	if (coarse)
+		plan_make_coarse(c);
 	const bool defers = in->cache->defers && !in->output &&
-	                    cache_may_defer(in->cache->store, d->cached.family);
-	/* A session that asks for the cache gets entries at once, unless their tasks cost more than its hits save. */
-	if (!in->cache->scan_rows || in->cache->verify)
+	                    cache_may_defer(in->cache->store, c->p->dag->cached.family);
+	if (is_asked(
+		    c)) /* It waits for the background only if its tasks cost more than its hits save. */
 		return defers && ((int64_t)use.tasks - 1) * TASK_ROWS > use.hit_rows
 		               ? PLAN_CACHE_BACKGROUND
 		               : PLAN_CACHE_NOW;
-	use.groups = use.hit_rows ? (double)c->rows.rows : most_groups(c) * (double)use.tasks;
 	const enum plan_cache_choice choice = plan_cache_choose(&use);
 	return choice == PLAN_CACHE_BACKGROUND && !defers ? PLAN_CACHE_NOW : choice;
-}
-
-/* Whole partitions, until they have so many rows. */
-static size_t entry_length(const struct plan_cached_range *first,
-                           const struct plan_cached_range *end, int64_t rows)
-{
-	const struct plan_cached_range *at = first;
-	do
-		rows -= at++->rows;
-	while (at < end && at->variant == first->variant && at->node == first->node &&
-	       at->tier == first->tier && (rows > 0 || at->partition == at[-1].partition));
-	return (size_t)(at - first);
-}
-
-static void add_task(struct cached *c, struct coord_stage *stage, const struct coord_task *like,
-                     struct plan_cached_range *some, size_t n)
-{
-	while (like->node != some->node)
-		like++;
-	struct coord_task *t = coord_stage_task(stage, like->node);
-	json_array_extend(t->inputs, like->inputs);
-	json_t *input = json_copy(json_array_get(like->inputs, c->pin.input));
-	plan_ranges_input(c->p, c->fact, some, n, input);
-	json_array_set_new(t->inputs, c->pin.input, input);
-	t->others = xcalloc(like->n_others + 1, sizeof(*t->others));
-	for (; t->n_others < like->n_others; t->n_others++)
-		t->others[t->n_others] = like->others[t->n_others];
-	t->entry = key_of(c, some->variant, some, n);
-}
-
-static int plan_partial(struct cached *c, int (*stages)(struct planner *p))
-{
-	struct planner p = *c->p;
-	struct plan_query q = *p.q;
-	struct plan_input in = *p.in;
-	q.node = c->split.partial;
-	in.output = NULL;
-	c->pin.scan = c->pin.input = c->split.fact;
-	p.pin = &c->pin;
-	p.q = &q;
-	p.in = &in;
-	int rc = stages(&p);
-	if (rc == PLAN_NOT) {
-		p.dag->cached.why = "it cannot be aggregated where its largest table is read";
-		json_decref(TAKE_PTR(p.dag->cached.input));
-	}
-	return rc;
-}
-
-/* The task of each node becomes one for each entry. */
-static void add_missing(struct cached *c, size_t missing)
-{
-	struct coord_dag *d = c->p->dag;
-	struct coord_stage *stage = &d->stages[d->n_stages - 1];
-	struct coord_task *by_node = TAKE_PTR(stage->tasks);
-	size_t nodes = stage->n_tasks;
-	int64_t rows = order_missing(c, by_node->node) / ENTRIES_WANTED,
-		least = c->coarse ? COARSE_ROWS : c->p->in->cache->least_rows;
-	(void)snprintf(stage->name, sizeof(stage->name), "partial %.20s", c->fact->table->name);
-	stage->splits = rows >= SPLIT_ROWS;
-	stage->most = (struct coord_side){ SIZE_MAX, PARTIAL_ROWS_MAX };
-	stage->n_tasks = 0;
-	for (size_t at = 0, n = 0; at < missing; at += n) {
-		n = entry_length(c->ranges + at, c->ranges + missing, rows > least ? rows : least);
-		add_task(c, stage, by_node, c->ranges + at, n);
-		/* For the stage's digest: it is not of the whole table. */
-		const struct cache_key *key = &stage->tasks[stage->n_tasks - 1].entry;
-		json_array_append_new(stage->reads, json_integer((json_int_t)str_hash(
-							    (struct str){ (const char *)key->ranges,
-		                                                          n * sizeof(uint64_t) },
-							    0)));
-	}
-	stage->est_bytes = (int64_t)((double)stage->est_bytes * (double)missing / (double)c->n);
-	coord_tasks_free(by_node, nodes);
 }
 
 static struct coord_stage *merging_stage(struct planner *p)
@@ -568,17 +449,21 @@ int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 		json_decref(TAKE_PTR(d->cached.input));
 		return PLAN_NOT;
 	}
-	int rc = hits < c.n ? plan_partial(&c, stages) : 0;
+	const int rc = hits < c.n ? plan_missing(&c, c.n - hits, stages) : 0;
+	if (rc == PLAN_NOT) {
+		d->cached.why = "it cannot be aggregated where its largest table is read";
+		json_decref(TAKE_PTR(d->cached.input));
+	}
 	if (rc != 0)
 		return rc;
-	if (hits < c.n)
-		add_missing(&c, c.n - hits);
 	d->cached.ranges = c.n;
 	d->cached.hits = hits;
 	d->cost.work_ms =
 		HIT_MS + (int64_t)((double)d->cost.work_ms * (double)(c.n - hits) / (double)c.n);
 	json_object_update(c.select, c.split.last);
 	struct coord_stage *last = merging_stage(p);
+	if (c.select == p->q->node && !p->in->describes)
+		last->form = json_pack("{s:b}", "merges", 1);
 	json_array_append(last->reads,
 	                  c.split.partial); /* for its digest: what the kept rows are */
 	for (size_t i = 0; i < p->q->n_scans; i++)

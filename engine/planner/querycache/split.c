@@ -268,27 +268,27 @@ static int check_leftover(void *arg, json_t *e, struct err *err)
 	return 0;
 }
 
-static void add_partial(struct phases *f, json_t *e)
+void plan_add_partial_column(json_t *list, json_t *e)
 {
 	char name[24];
-	snprintf(name, sizeof(name), "o%zu", json_array_size(f->partial));
-	json_array_append_new(f->partial, ast_alias(e, name));
+	snprintf(name, sizeof(name), "o%zu", json_array_size(list));
+	json_array_append_new(list, ast_alias(e, name));
 }
 
 static void aggregate_partials(struct phases *f)
 {
 	size_t i;
 	json_t *e;
-	json_array_foreach(f->groups, i, e) add_partial(f, json_deep_copy(e));
+	json_array_foreach(f->groups, i, e) plan_add_partial_column(f->partial, json_deep_copy(e));
 	json_array_foreach(f->calls, i, e)
 	{
 		json_t *first = json_deep_copy(e);
-		add_partial(f, first);
+		plan_add_partial_column(f->partial, first);
 		if (strcmp(ast_str(e, "function_name"), "avg") == 0) {
 			json_t *count = json_deep_copy(e);
 			json_object_set_new(first, "function_name", json_string("sum"));
 			json_object_set_new(count, "function_name", json_string("count"));
-			add_partial(f, count);
+			plan_add_partial_column(f->partial, count);
 		}
 	}
 }
@@ -304,6 +304,15 @@ static json_t *aggregate_final(struct phases *f)
 	return last;
 }
 
+void plan_group_by_all(json_t *select)
+{
+	json_t *all = json_array();
+	for (size_t i = 0; i < json_array_size(json_object_get(select, "group_expressions")); i++)
+		json_array_append_new(all, json_integer((json_int_t)i));
+	json_object_set_new(select, "group_sets",
+	                    json_array_size(all) ? json_pack("[o]", all) : all);
+}
+
 static json_t *aggregate_fact(struct phases *f)
 {
 	aggregate_partials(f);
@@ -311,10 +320,7 @@ static json_t *aggregate_fact(struct phases *f)
 	                              json_deep_copy(json_object_get(f->select, "from_table")),
 	                              json_deep_copy(json_object_get(f->select, "where_clause")));
 	json_object_set_new(fact, "group_expressions", json_deep_copy(f->groups));
-	json_t *all = json_array();
-	for (size_t i = 0; i < json_array_size(f->groups); i++)
-		json_array_append_new(all, json_integer((json_int_t)i));
-	json_object_set_new(fact, "group_sets", json_array_size(all) ? json_pack("[o]", all) : all);
+	plan_group_by_all(fact);
 	return fact;
 }
 

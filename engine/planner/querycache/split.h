@@ -14,6 +14,10 @@ struct plan_split {
 /* NULL, or why it cannot be split. The order of the partial columns does not depend on the query's. */
 const char *plan_split(struct planner *p, json_t *select, struct plan_split *ret);
 void plan_split_free(struct plan_split *s);
+/* Takes over e, and gives it the name that a distributed stage would. */
+void plan_add_partial_column(json_t *list, json_t *e);
+/* Gives a SELECT one grouping set with all its group expressions. */
+void plan_group_by_all(json_t *select);
 void plan_sort_trees(json_t *list); /* and each once */
 
 /* lookup.c: cache_find() across compactions. covered must begin false. */
@@ -29,6 +33,7 @@ struct plan_cached_range {
 	/* cached.c's */
 	size_t variant, node;
 	int tier;
+	uint32_t label; /* See labels.h. */
 	bool kept;
 };
 /* Those that the scan reads: rowsets or objects, or where a key counts once, all that may have the same key. malloc'd. */

@@ -16,8 +16,9 @@ enum plan_cache_choice plan_cache_choose(const struct plan_cache_use *use)
 		     cost_ms = (double)use->tasks * (double)PLAN_TASK_MS + groups_ms;
 	if (!use->tasks)
 		return PLAN_CACHE_NOW;
-	if ((use->hit_rows || use->uncached_runs) &&
-	    cost_ms - saved_ms <= use->work_ms / (double)LOSS_SHARE)
+	const double allowed_ms = use->work_ms / (double)LOSS_SHARE + use->running * use->work_ms;
+	if ((use->hit_rows || use->uncached_runs || use->running) &&
+	    cost_ms - saved_ms <= allowed_ms)
 		return PLAN_CACHE_NOW;
 	const double background_ms = use->work_ms - saved_ms + groups_ms +
 	                             (double)use->background_tasks * (double)PLAN_TASK_MS;

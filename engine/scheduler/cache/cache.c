@@ -399,11 +399,28 @@ bool cache_has_seen(struct cache *c, const char *digest)
 	return is_marked(c, c->seen, digest, false);
 }
 
-void cache_count_uncached(struct cache *c, const char *digest, double row_ms)
+void cache_count_uncached(struct cache *c, const char *digest, double row_ms, int64_t result_rows)
 {
 	pthread_mutex_lock(&c->lock);
 	struct cache_uncached *u = claim_bypass(c, digest);
-	*u = (struct cache_uncached){ u->runs + 1, row_ms };
+	u->runs++;
+	u->row_ms = row_ms;
+	u->result_rows = result_rows;
+	pthread_mutex_unlock(&c->lock);
+}
+
+void cache_begin_scan(struct cache *c, const char *digest)
+{
+	pthread_mutex_lock(&c->lock);
+	claim_bypass(c, digest)->running++;
+	pthread_mutex_unlock(&c->lock);
+}
+
+void cache_end_scan(struct cache *c, const char *digest)
+{
+	pthread_mutex_lock(&c->lock);
+	struct cache_uncached *u = claim_bypass(c, digest);
+	u->running -= u->running > 0; /* Another digest may have replaced the record. */
 	pthread_mutex_unlock(&c->lock);
 }
 

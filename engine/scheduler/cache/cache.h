@@ -16,6 +16,11 @@ struct cache_key {
 	size_t n;
 };
 
+struct cache_labeled_key {
+	struct cache_key key;
+	uint32_t label; /* The entry has the rows with this value in their last column. */
+};
+
 struct cache;
 /* What is in dir is found at the first use. Entries that were made under another salt never serve. */
 int cache_open(const char *dir, int64_t capacity, const char *salt, struct cache **ret,

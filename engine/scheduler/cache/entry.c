@@ -1,9 +1,13 @@
 #include "engine/scheduler/cache/entry.h"
 
 #include <errno.h>
+#include <sys/mman.h>
 
 #include "engine/common/exchange/shuffle.h"
+#include "engine/common/exchange/block.h"
 #include "lib/base/crc.h"
+#include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 
 int cache_entry_encode(const struct cache_entry *e, struct buf *out)
 {
@@ -60,6 +64,61 @@ static uint64_t sum_of_hashes(struct str rows)
 bool cache_entry_same(const struct cache_entry *a, const struct cache_entry *b)
 {
 	return str_eq(a->columns, b->columns) && sum_of_hashes(a->rows) == sum_of_hashes(b->rows);
+}
+
+static int add_by_label(struct xchg_shuffle *to, const struct xchg_block *b, size_t n_columns,
+                        uint32_t n_labels, struct err *err)
+{
+	static const uint32_t zeros[XCHG_BLOCK_ROWS];
+	uint32_t labels[XCHG_BLOCK_ROWS];
+	autofree struct xchg_vector *columns = xcalloc(n_columns, sizeof(*columns));
+	memcpy(columns, b->columns, n_columns * sizeof(*columns));
+	struct xchg_vector *last = &columns[n_columns - 1];
+	memcpy(labels, last->data, b->rows * sizeof(*labels));
+	for (uint32_t i = 0; i < b->rows; i++)
+		INVARIANT(xchg_bit(last->validity, i) && labels[i] < n_labels, err);
+	*last = (struct xchg_vector){ .data = (const uint8_t *)zeros };
+	return xchg_shuffle_add(to, &(struct xchg_block){ b->rows, columns }, labels, err);
+}
+
+/* Writes an exchange file with a partition for each label. */
+static int write_by_label(struct xchg_reader *rows, uint32_t n_labels, int fd, struct err *err)
+{
+	_cleanup_(xchg_shuffle_freep) struct xchg_shuffle *shuffle = NULL;
+	const uint64_t *row_counts = NULL, *sizes = NULL;
+	struct xchg_block b;
+	size_t n = 0;
+	const struct xchg_column *columns = xchg_reader_columns(rows, &n);
+	INVARIANT(n > 0 && columns[n - 1].type == XCHG_INTEGER, err);
+	const int spill = memfd_create("spill", MFD_CLOEXEC);
+	if (spill < 0)
+		return err_errno(err, "could not divide the partial rows");
+	int rc = xchg_shuffle_new(fd, spill, columns, n, XCHG_LZ4, n_labels, &shuffle, err);
+	while (rc == 0 && (rc = xchg_reader_next(rows, &b, err)) == 0)
+		rc = add_by_label(shuffle, &b, n, n_labels, err);
+	return rc < 0 ? rc : xchg_shuffle_finish(shuffle, &row_counts, &sizes, err);
+}
+
+static int read_label(int fd, uint32_t label, struct buf *out, struct err *err)
+{
+	uint64_t offset = 0, len = 0;
+	const int rc = xchg_slice(fd, label, label + 1, out, &offset, &len, err);
+	if (rc < 0)
+		return rc;
+	autofree char *blocks = xmalloc(len + 1);
+	if (xchg_pread_exact(fd, offset, blocks, len, err) < 0)
+		return err->code;
+	return buf_add(out, blocks, len) < 0 ? err_set(err, -E2BIG, "too many partial rows") : 0;
+}
+
+int cache_entry_divide(struct xchg_reader *rows, uint32_t n, struct buf *ret, struct err *err)
+{
+	_cleanup_(fd_closep) int fd = memfd_create("entries", MFD_CLOEXEC);
+	int rc = fd < 0 ? err_errno(err, "could not divide the partial rows")
+	                : write_by_label(rows, n, fd, err);
+	for (uint32_t label = 0; rc == 0 && label < n; label++)
+		rc = read_label(fd, label, &ret[label], err);
+	return rc;
 }
 
 static int no_file(void *arg, struct err *err)

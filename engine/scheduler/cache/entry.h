@@ -20,6 +20,10 @@ bool cache_entry_decode(struct str bytes, struct cache_entry *ret);
 /* The same rows in any order. Floating-point columns are left out: their sums depend on the order of adding. */
 bool cache_entry_same(const struct cache_entry *a, const struct cache_entry *b);
 
+/* Divides partial rows by their last column, an INTEGER label below n. ret[label] gets the rows of each in the exchange format, with the
+ * label set to 0, so that an entry does not depend on the run that computed it. */
+int cache_entry_divide(struct xchg_reader *rows, uint32_t n, struct buf *ret, struct err *err);
+
 struct cache_rows { /* begins as { 0 } */
 	char *columns;
 	uint64_t rows;

@@ -6,10 +6,14 @@
 struct cache;
 
 struct cache_uncached {
-	unsigned runs; /* since cache_see() */
-	double row_ms; /* CPU time of the last, for each row of its scans; 0: not known */
+	unsigned runs;       /* since cache_see() */
+	unsigned running;    /* The runs that are scanning now, with or without the cache. */
+	double row_ms;       /* CPU time of the last, for each row of its scans; 0: not known */
+	int64_t result_rows; /* The size of the last one's result. */
 };
-void cache_count_uncached(struct cache *c, const char *digest, double row_ms);
+void cache_count_uncached(struct cache *c, const char *digest, double row_ms, int64_t result_rows);
+void cache_begin_scan(struct cache *c, const char *digest);
+void cache_end_scan(struct cache *c, const char *digest);
 struct cache_uncached cache_uncached(struct cache *c, const char *digest);
 
 #endif

@@ -30,7 +30,9 @@ void coord_tasks_free(struct coord_task *tasks, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		json_decref(tasks[i].inputs);
 		free(tasks[i].others);
-		free(tasks[i].entry.ranges);
+		for (size_t k = 0; k < tasks[i].entries.n; k++)
+			free(tasks[i].entries.v[k].key.ranges);
+		vec_free(&tasks[i].entries);
 	}
 	free(tasks);
 }

@@ -17,6 +17,7 @@
 #include "engine/catalog/state/meta.h"
 #include "lib/base/buf.h"
 #include "lib/base/err.h"
+#include "lib/base/vec.h"
 
 #define COORD_TASK_TABLE "__task" /* one row: this is task i (from 0) of the stage's n */
 enum { COORD_DIGEST_LEN = 64 };
@@ -43,7 +44,8 @@ struct coord_task {
 	json_t *inputs;
 	int part; /* of hashed inputs; -1: none */
 	int64_t est_bytes;
-	struct cache_key entry; /* of the query cache, which its output is; n 0: none */
+	VEC(struct cache_labeled_key)
+	entries; /* The entries of the query cache that it computes. */
 	struct {
 		int from, to;      /* partitions */
 		size_t first, end; /* of these tasks */
@@ -116,6 +118,7 @@ struct coord_cache {                     /* how a session uses the query cache *
 	int64_t scan_rows;               /* a query that reads fewer bypasses the cache */
 	bool adaptive;                   /* a first run makes coarse entries */
 	bool defers; /* entries that would slow the query down are left to the background */
+	bool labels; /* A statement may contain the bounds of partitions. */
 	bool verify; /* all is computed, and compared with what is kept */
 };
 

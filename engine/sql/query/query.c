@@ -52,6 +52,7 @@ void sql_query_discard(struct sql_query *q, enum sql_step from)
 void sql_query_free(struct sql_query *q)
 {
 	bool large = q->text.len > LARGE_TEXT;
+	sql_query_release_text(q);
 	meta_reader_end(&q->reader);
 	buf_free(&q->text);
 	buf_free(&q->redacted);
@@ -196,6 +197,7 @@ static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader
 	const int rc = sql_query_run_stages(q, job, x->ret_answer, ret_rows);
 	q->attempt.run_failed = rc != 0;
 	sql_query_unclaim(q);
+	sql_query_release_text(q);
 	if (!q->cx->lookup_depth)
 		sql_query_account(q, rc, clock_mono_ms() - from);
 	return rc;

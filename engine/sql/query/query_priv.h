@@ -73,6 +73,7 @@ struct sql_attempt {
 	size_t n_nodes;
 	bool on_backends; /* BEs read external files, since there is no CN. */
 	struct coord_dag *dag;
+	bool is_scan_counted;     /* See cache_begin_scan(). */
 	struct sql_plan *planned; /* The cached plan that dag comes from, or NULL. */
 	const char *s3_json;      /* The built-in volume, with the keys that are in the plan. */
 
@@ -111,13 +112,14 @@ struct sql_query {
 	struct err *err;
 
 	/* These fields are derived from the query's text. */
-	struct str source;  /* The text as the client sent it. */
-	struct buf text;    /* The normalized text. */
-	json_t *ast;        /* The unbound tree, which has passed sql_query_allow(). */
-	uint64_t statement; /* The result of sql_statement_digest(). */
-	uint64_t inlined;   /* A hash of the query's views and user-defined functions. */
-	bool is_volatile;   /* The query or one of its views calls a non-deterministic function. */
-	unsigned reads;     /* The SQL_READS_… flags (allow.h) of the query and its views. */
+	struct str source;           /* The text as the client sent it. */
+	struct buf text;             /* The normalized text. */
+	json_t *ast;                 /* The unbound tree, which has passed sql_query_allow(). */
+	uint64_t statement;          /* The result of sql_statement_digest(). */
+	struct cache_key text_claim; /* Identical queries wait for this one, unless n is 0. */
+	uint64_t inlined;            /* A hash of the query's views and user-defined functions. */
+	bool is_volatile; /* The query or one of its views calls a non-deterministic function. */
+	unsigned reads;   /* The SQL_READS_… flags (allow.h) of the query and its views. */
 	/* A constant raised a warning, which a cached plan or result would omit. */
 	bool warned;
 	bool in_view;                     /* The text that is being parsed is a view's. */
@@ -334,8 +336,10 @@ struct sql_plan *sql_query_entry(const struct sql_query *q,
 /* These functions find and store plans that are cached by the whole text. */
 bool sql_query_from_plans(struct sql_query *q);
 void sql_query_keep_plan(struct sql_query *q);
-/* Takes a cached plan or creates one. Planning dominates a query cache hit, so identical concurrent hits plan once. */
+/* Takes a cached plan or creates one. Planning dominates a query cache hit, so identical concurrent hits plan once. They also wait
+ * briefly for an identical query that computes their entries, until it calls sql_query_release_text(). */
 int sql_query_plan_shared(struct sql_query *q);
+void sql_query_release_text(struct sql_query *q);
 
 /* query_results.c: sends the cached result of the query's text, and sets *ret_found if there is one. sql_query_keep_result() caches a result that
  * was sent, if the query is repeatable. */

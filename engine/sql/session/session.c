@@ -245,7 +245,7 @@ bool sql_session_rewrites(struct sql_session *s)
 }
 
 /* A first run that reads fewer rows would notice the cache's extra stage. */
-enum { CACHE_SCAN_ROWS = 20000000 };
+enum { CACHE_SCAN_ROWS = 5000000 };
 
 static void use_caches(struct sql_session *s, struct sql_query_context *cx)
 {

@@ -59,8 +59,12 @@ int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
 	const struct sql_query_context *cx = q->cx;
 	const bool on = cx->cached && !q->single_node && !cx->txn,
 		   fast = on && sql_query_is_fast(q);
-	in->cache = on && !fast ? &cx->cache : NULL;
+	struct coord_cache cache = cx->cache;
+	/* EXPLAIN would show the bounds of partitions whose rows are hidden. */
+	cache.labels = !q->retry.policies.restricted;
+	in->cache = on && !fast ? &cache : NULL;
 	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
+	in->cache = NULL;
 	if (rc == 0 && fast && scans_enough(q))
 		q->attempt.dag->cached.why = as_fast;
 	return rc;
@@ -70,19 +74,22 @@ bool sql_query_has_recurred(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
 	struct cache *cache = q->cx->server->cache;
-	return d->cached.postponed && (cache_uncached(cache, d->cached.family).runs ||
-	                               cache_has_seen(cache, d->cached.family));
+	if (!d->cached.postponed)
+		return false;
+	const struct cache_uncached others = cache_uncached(cache, d->cached.family);
+	return others.runs || others.running || cache_has_seen(cache, d->cached.family);
 }
 
 /* The first that it computes stands for all; NULL: none. */
 static const struct cache_key *first_entry(const struct coord_dag *d)
 {
-	return d->cached.hits < d->cached.ranges ? &d->stages[d->n_stages - 2].tasks[0].entry
-	                                         : NULL;
+	return d->cached.hits < d->cached.ranges
+	               ? &d->stages[d->n_stages - 2].tasks[0].entries.v->key
+	               : NULL;
 }
 
 /* It waits without its slots, and only once: what the other computes may not be kept. */
-int sql_query_claim(struct sql_query *q, struct str sql)
+static int claim(struct sql_query *q, struct str sql)
 {
 	const struct cache_key *key = first_entry(q->attempt.dag);
 	struct cache *cache = q->cx->server->cache;
@@ -106,16 +113,29 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 	return rc < 0 ? rc : sql_query_admit(q, sql);
 }
 
+int sql_query_claim(struct sql_query *q, struct str sql)
+{
+	const int rc = claim(q, sql);
+	const struct coord_dag *d = q->attempt.dag;
+	q->attempt.is_scan_counted = rc == 0 && (d->cached.postponed || d->cached.deferred ||
+	                                         d->cached.hits < d->cached.ranges);
+	if (q->attempt.is_scan_counted)
+		cache_begin_scan(q->cx->server->cache, d->cached.family);
+	return rc;
+}
+
 static void count_uncached(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
 	struct admit_history *history = q->cx->server->history;
-	int64_t work_ms = 1;
-	DATA_EACH(stage, q->took)
+	int64_t work_ms = 1, result_rows = 0;
+	DATA_EACH(stage, q->took) {
 		work_ms += data_get_int(stage, "cpu_ms", 0);
+		result_rows = data_get_int(stage, "rows", 0);
+	}
 	if (d->cached.postponed)
 		cache_count_uncached(q->cx->server->cache, d->cached.family,
-		                     (double)work_ms / (double)d->cost.scan_rows);
+		                     (double)work_ms / (double)d->cost.scan_rows, result_rows);
 	const uint64_t digest = text_digest(q);
 	/* Only misjudged texts get a record, or they would displace those of statements. */
 	if (!q->attempt.run_failed &&
@@ -126,6 +146,9 @@ static void count_uncached(const struct sql_query *q)
 
 void sql_query_unclaim(struct sql_query *q)
 {
+	if (q->attempt.is_scan_counted)
+		cache_end_scan(q->cx->server->cache, q->attempt.dag->cached.family);
+	q->attempt.is_scan_counted = false;
 	if (q->attempt.claimed)
 		cache_release(q->cx->server->cache, TAKE_PTR(q->attempt.claimed));
 	if (q->attempt.dag->cached.ranges)

@@ -181,28 +181,60 @@ void sql_query_keep_plan(struct sql_query *q)
 	sql_plans_put(q->cx->server->plans, key, p);
 }
 
+/* Only statements that have used the query cache wait for an identical one. */
+enum { CACHED_DIGESTS = 1024 };
+static _Atomic uint64_t cached_digests[CACHED_DIGESTS];
+
+void sql_query_release_text(struct sql_query *q)
+{
+	if (q->text_claim.n)
+		cache_release(q->cx->server->cache, &q->text_claim);
+	q->text_claim.n = 0;
+}
+
+/* Claims the query's text, or waits for the query that has claimed it. Returns 1 after a wait. */
+static int claim_text(struct sql_query *q)
+{
+	enum { WAIT_MS = 100 };
+	struct cache *cache = q->cx->server->cache;
+	const bool expected = q->cx->cached && cache && !q->analyzes &&
+	                      cached_digests[q->statement % CACHED_DIGESTS] == q->statement;
+	autofree char *key = expected ? key_of(q) : NULL;
+	if (!key)
+		return 0;
+	struct cache_key claim = { .ranges = &q->statement, .n = 1 };
+	cache_digest(cache, key, claim.digest);
+	if (cache_claim(cache, &claim) == CACHE_MINE) {
+		q->text_claim = claim;
+		return 0;
+	}
+	const bool left = sql_query_leave_planning(q);
+	(void)cache_wait(cache, &claim, WAIT_MS);
+	return left && sql_query_enter_planning(q) < 0 ? q->err->code : 1;
+}
+
 int sql_query_plan_shared(struct sql_query *q)
 {
-	enum { DIGESTS = 1024, WAIT_MS = 50 };
-	/* Only statements that have used the query cache wait for an identical one. */
-	static _Atomic uint64_t cached_digests[DIGESTS];
-	struct cache *cache = q->cx->server->cache;
-	struct cache_key claim = { .ranges = &q->statement, .n = 1 };
-	bool expected = q->cx->cached && cache && !q->analyzes &&
-	                cached_digests[q->statement % DIGESTS] == q->statement;
-	autofree char *key = expected ? key_of(q) : NULL;
-	if (key)
-		cache_digest(cache, key, claim.digest);
-	bool mine = key && cache_claim(cache, &claim) == CACHE_MINE;
-	if (key && !mine)
-		(void)cache_wait(cache, &claim, WAIT_MS);
-	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q, SQL_STEP_SNAPSHOT);
-	if (rc == 0 && !q->attempt.planned && q->attempt.dag->cached.ranges) {
-		cached_digests[q->statement % DIGESTS] = q->statement;
-		if (mine)
+	enum { WAITS = 2 }; /* One query computes the entries, and the next plans their merging. */
+	int rc = 1;
+	sql_query_release_text(q);
+	for (int waits = 0; rc > 0 && waits < WAITS; waits++) {
+		rc = claim_text(q);
+		if (rc >= 0 && sql_query_from_plans(q)) {
+			sql_query_release_text(q);
+			return 0;
+		}
+	}
+	if (rc >= 0)
+		rc = sql_query_plan(q, SQL_STEP_SNAPSHOT);
+	const struct coord_dag *d = rc == 0 && !q->attempt.planned ? q->attempt.dag : NULL;
+	if (d && d->cached.ranges) {
+		cached_digests[q->statement % CACHED_DIGESTS] = q->statement;
+		if (q->text_claim.n)
 			sql_query_keep_plan(q);
 	}
-	if (mine)
-		cache_release(cache, &claim);
+	/* While this query computes entries, the others could only make the same plan and discard it. */
+	if (!d || d->cached.hits == d->cached.ranges)
+		sql_query_release_text(q);
 	return rc;
 }
