@@ -128,6 +128,21 @@ def test_a_restricted_user_sees_no_bounds_of_partitions(e):
     assert "query cache: 0 of 3" in plan and "4711" not in plan
 
 
+def test_the_reader_of_a_view_sees_no_bounds_of_partitions(e):
+    for sql in ("CREATE TABLE accounts (id INT NOT NULL, owner VARCHAR(9)) PARTITION BY (id) DISTRIBUTED BY HASH(owner) BUCKETS 1",
+                "INSERT INTO accounts VALUES (1, 'eva'), (4711, 'bob'), (9000, 'eva')",
+                "CREATE VIEW own_accounts AS SELECT * FROM accounts WHERE owner = 'eva'",
+                "CREATE USER eva", "GRANT SELECT ON VIEW c.own_accounts TO eva"):
+        e.sql(sql, database="c")
+
+    def plan(**options):
+        return str(e.sql("EXPLAIN SELECT sum(id) FROM own_accounts", database="c", init_command=ON, **options))
+    assert "4711" in plan()
+    assert "query cache: 0 of 3" in plan(user="eva") and "4711" not in plan(user="eva")
+    e.sql("GRANT SELECT ON c.accounts TO eva")
+    assert "4711" in plan(user="eva")
+
+
 def test_small_files_stay_with_their_partition(e):
     e.sql(f"CREATE TABLE c.uneven (d DATE NOT NULL, v INT) {MONTHS} DISTRIBUTED BY HASH(v) BUCKETS 1")
     for rows in (1200, 12):

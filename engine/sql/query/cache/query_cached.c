@@ -7,6 +7,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/cache/uncached.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 #include "engine/cluster/nodes/cluster.h"
 
@@ -54,15 +55,28 @@ static bool scans_enough(const struct sql_query *q)
 	return d->cost.scan_rows >= q->cx->cache.scan_rows / (int64_t)tasks;
 }
 
+/* EXPLAIN and profiles show labels, whose bounds may be values that a policy or a view hides from the user.
+ * No dependency is recorded, because a plan that computes entries is never cached. */
+static bool may_show_bounds(const struct sql_query *q)
+{
+	const struct plan_query *bound = q->attempt.bound;
+	struct sql_session *reader = q->inlined ? q->cx->session : NULL;
+	bool all = !q->retry.policies.restricted;
+	for (size_t i = 0; all && reader && i < bound->n_scans; i++) {
+		const struct plan_table *t = bound->scans[i].table;
+		all = sql_may_read(reader, t->db, t->name, &(struct err)ERR_INIT) == 0;
+	}
+	return all;
+}
+
 int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
 {
 	const struct sql_query_context *cx = q->cx;
 	const bool on = cx->cached && !q->single_node && !cx->txn,
 		   fast = on && sql_query_is_fast(q);
 	struct coord_cache cache = cx->cache;
-	/* EXPLAIN would show the bounds of partitions whose rows are hidden. */
-	cache.labels = !q->retry.policies.restricted;
 	in->cache = on && !fast ? &cache : NULL;
+	cache.labels = in->cache && may_show_bounds(q);
 	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
 	in->cache = NULL;
 	if (rc == 0 && fast && scans_enough(q))
