@@ -240,7 +240,8 @@ static int check_parquet(struct import *im, struct import_input *in, struct err 
 	};
 	int rc = IMPORT_MISFIT;
 	for (int pass = 0; pass < 2 && rc == IMPORT_MISFIT; pass++)
-		if ((rc = import_infer_from_values(&values, pass == 0, err)) == 0)
+		if ((rc = import_infer_from_values(&values, pass == 0, err)) == 0 &&
+		    values.columns.n) /* A file may have only columns that are not decoded. */
 			rc = check_file(&values, in, err);
 	if (rc == IMPORT_MISFIT)
 		rc = err_set(err, -EIO, "%s: the file changed during the load", in->name);

@@ -213,3 +213,10 @@ def test_a_parquet_file_stops_where_its_csv_does(engine, tmp_path, rows, message
     load(engine, (tmp_path / "a.csv").read_bytes(), "--dry-run", status=int(bool(message)))
     output = load(engine, parquet(tmp_path, query), "--dry-run", status=int(bool(message)))
     assert not message or (message in output and "--totals keep" in output and "--omit" not in output)
+
+
+@pytest.mark.parametrize("value", ["[i]", "'a'::BLOB"])
+def test_a_parquet_file_without_columns_for_totals_loads(engine, tmp_path, value):
+    table = next(NAMES)
+    load(engine, parquet(tmp_path, f"SELECT {value} v FROM range(3) t(i)"), table=table)
+    assert engine.sql(f"SELECT count(*) FROM {table}") == ((3,),)
