@@ -1,6 +1,7 @@
 #include "engine/planner/bind/derived.h"
 
 #include "engine/parser/ast/ast.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 struct search {
@@ -74,4 +75,47 @@ void bind_derived_values(json_t *tree, const char *alias, const char *column, js
 	DATA_EACH(row, json_object_get(list, "values"))
 		(void)json_array_append(values, json_array_get(row, at));
 	add_templates(json_array_get(data_get(list, "subquery.node.select_list"), at), values);
+}
+
+static int stop_at_optional(void *alias, json_t *node, struct err *err)
+{
+	(void)err;
+	if (data_get(node, "group_sets.1"))
+		return -(find(json_object_get(node, "from_table"), "alias", alias) != NULL);
+	if (!data_is(node, "type", "JOIN") || data_is(node, "join_type", "INNER"))
+		return 0;
+	return -((!data_is(node, "join_type", "LEFT") &&
+	          find(json_object_get(node, "left"), "alias", alias)) ||
+	         (!data_is(node, "join_type", "RIGHT") &&
+	          find(json_object_get(node, "right"), "alias", alias)));
+}
+
+bool bind_derived_is_optional(json_t *tree, const char *alias)
+{
+	return ast_walk(tree, stop_at_optional, (void *)(uintptr_t)alias, NULL) < 0;
+}
+
+static bool may_drop_rows(const json_t *select)
+{
+	static const char *const clauses[] = { "where_clause",      "having",
+		                               "qualify",           "sample",
+		                               "from_table.sample", "modifiers.0" };
+	for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
+		if (json_is_object(data_get(select, clauses[i])))
+			return true;
+	return false;
+}
+
+bool bind_derived_has_row(json_t *tree, const json_t *query)
+{
+	enum { LEVELS_MAX = 16 };
+	for (size_t level = 0; level < LEVELS_MAX; level++) {
+		const json_t *from = json_object_get(query, "from_table");
+		if (!from || may_drop_rows(query) || data_is(from, "type", "JOIN"))
+			return false;
+		if (data_is(from, "type", "EMPTY") || data_is(from, "type", "EXPRESSION_LIST"))
+			return true;
+		query = bind_derived_query(tree, ast_str(from, "alias"));
+	}
+	return false;
 }

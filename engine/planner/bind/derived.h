@@ -10,3 +10,7 @@ json_t *bind_derived_item(json_t *tree, const char *alias, const char *column);
 /* Appends the expressions from which its column takes its values: a select item, one for each part of a UNION, or one for each row of
  * VALUES or, if that is packed, for each template. */
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values);
+/* Whether an outer join or a grouping set may replace the values of the relation with NULL. */
+bool bind_derived_is_optional(json_t *tree, const char *alias);
+/* Whether the query surely returns a row, because it only projects a row of constants or VALUES. */
+bool bind_derived_has_row(json_t *tree, const json_t *query);

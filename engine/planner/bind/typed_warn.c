@@ -289,6 +289,16 @@ static int pin_parameter(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
+/* Whether a column or a scalar subquery may be NULL for lack of a row, whatever its definition. */
+static bool may_lack_row(const struct typed *t, const json_t *e)
+{
+	const char *relation = NULL;
+	const char *column = NULL;
+	if (ast_column(e, &relation, &column))
+		return bind_derived_is_optional(t->q->node, relation);
+	return !bind_derived_has_row(t->q->node, data_get(e, "subquery.node"));
+}
+
 /* Returns a copy of the constant that a column or a scalar subquery has in every row, or NULL. */
 static json_t *only_value(void *typed, json_t *node)
 {
@@ -298,6 +308,8 @@ static json_t *only_value(void *typed, json_t *node)
 		(void)add_definitions(typed, e, definitions);
 		if (json_array_size(definitions) != 1)
 			break;
+		if (may_lack_row(typed, e))
+			return NULL;
 		e = json_array_get(definitions, 0);
 	}
 	if (e == node || !is_computable(typed, e))
