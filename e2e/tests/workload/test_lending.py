@@ -49,6 +49,14 @@ def test_writes_wait_and_lending_can_be_turned_off(lake):
                 lake.sql(statement, init_command=f"SET query_queue_pending_timeout_second = 3, roost_backend_lending = {lending}")
 
 
+def test_a_report_that_only_caches_make_fast_waits_for_its_cn(lake):
+    lake.sql("CREATE TABLE d.large PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS SELECT 1 AS k FROM range(20000000)")
+    report = " UNION ALL ".join(f"SELECT count(k) + {n} FROM d.large" for n in range(40))
+    assert len(lake.sql(report)) == 40
+    with busy_cn(lake), pytest.raises(pymysql.MySQLError, match="Pending timeout"):
+        lake.sql(report, init_command="SET query_queue_pending_timeout_second = 4")
+
+
 @pytest.mark.long("variants")
 def test_a_warehouse_without_a_cn_borrows_later(lake):
     lake.sql("CREATE WAREHOUSE empty")

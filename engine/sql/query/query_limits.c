@@ -59,11 +59,16 @@ static double global(struct meta *m, const char *name, double absent)
 /* A BE starts with a cold cache, so a query first waits as long as it would run. A first CN often takes only seconds to start. */
 static int64_t borrow_ms(const struct sql_query *q, int64_t work_ms)
 {
-	enum { LEAST_MS = 2000, WITHOUT_CN_MS = 10000 };
+	enum { LEAST_MS = 2000, WITHOUT_CN_MS = 10000, DECODED_VALUES_PER_MS = 100000 };
 	if (!q->cx->session || !q->sink || q->output || !q->attempt.dag->slots_cn ||
 	    !sql_session_bool(q->cx->session, "roost_backend_lending"))
 		return 0;
-	return MAX(q->attempt.dag->needs_cn ? WITHOUT_CN_MS : LEAST_MS, work_ms);
+	const struct coord_dag *d = q->attempt.dag;
+	if (d->needs_cn)
+		return MAX(WITHOUT_CN_MS, work_ms);
+	/* A BE lacks the CNs' cached columns and summaries, which may make a report a hundred times as fast. */
+	const int64_t uncached_ms = d->cost.values / DECODED_VALUES_PER_MS;
+	return MAX(LEAST_MS, MAX(work_ms, uncached_ms));
 }
 
 static void add_globals(const struct sql_query *q, struct admit_limits *limits)
