@@ -44,11 +44,17 @@ json_t *bind_derived_item(json_t *tree, const char *alias, const char *column)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
-static void add_outputs(const json_t *query, size_t at, json_t *values)
+void bind_derived_outputs(const json_t *query, size_t at, json_t *values)
 {
 	(void)json_array_append(values, json_array_get(json_object_get(query, "select_list"), at));
-	DATA_EACH(part, data_is(query, "setop_type", "UNION") ? data_get(query, "children") : NULL)
-		add_outputs(part, at, values);
+	/* EXCEPT and INTERSECT return only rows of their first part. */
+	DATA_EACH(part, json_object_get(query, "children"))
+		if (part_at == 0 || data_is(query, "setop_type", "UNION"))
+			bind_derived_outputs(part, at, values);
+	if (data_is(query, "type", "RECURSIVE_CTE_NODE")) {
+		bind_derived_outputs(json_object_get(query, "left"), at, values);
+		bind_derived_outputs(json_object_get(query, "right"), at, values);
+	}
 }
 
 /* A packed VALUES list has become a SELECT, whose item chooses among the templates of a column (typed_values.c). */
@@ -68,7 +74,7 @@ void bind_derived_values(json_t *tree, const char *alias, const char *column, js
 	    str_to_u64(str_of(column + (is_of_values ? strlen("col") : 1)), &at) < 0)
 		return;
 	if (!is_of_values) {
-		add_outputs(bind_derived_query(tree, alias), at, values);
+		bind_derived_outputs(bind_derived_query(tree, alias), at, values);
 		return;
 	}
 	const json_t *list = find(tree, "alias", alias);

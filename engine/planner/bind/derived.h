@@ -7,7 +7,9 @@
 json_t *bind_derived_query(json_t *tree, const char *alias);
 /* Returns the select item that defines its column, or NULL, as for a set operation. */
 json_t *bind_derived_item(json_t *tree, const char *alias, const char *column);
-/* Appends the expressions from which its column takes its values: a select item, one for each part of a UNION, or one for each row of
+/* Appends the query's select item at that position, or that of each part that supplies rows to a set operation or a recursive CTE. */
+void bind_derived_outputs(const json_t *query, size_t at, json_t *values);
+/* Appends the expressions from which the relation's column takes its values: those outputs, or one for each row of
  * VALUES or, if that is packed, for each template. */
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values);
 /* Whether an outer join or a grouping set may replace the values of the relation with NULL. */

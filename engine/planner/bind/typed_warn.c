@@ -137,7 +137,7 @@ static bool add_definitions(const struct typed *t, const json_t *e, json_t *all)
 {
 	const char *relation = NULL, *column = NULL;
 	if (data_is(e, "subquery_type", "SCALAR"))
-		(void)json_array_append(all, data_get(e, "subquery.node.select_list.0"));
+		bind_derived_outputs(data_get(e, "subquery.node"), 0, all);
 	if (!ast_column(e, &relation, &column) || plan_query_find(t->q, relation))
 		return false;
 	bind_derived_values(t->q->node, relation, column, all);
