@@ -119,6 +119,14 @@ def test_partitions(lake, kind, body):
         assert sorted(lake.sql(query)) == [(i, f"2024-01-0{i}") for i in range(2, 6)] and "files=4," in lake.explain(query)
 
 
+@pytest.mark.parametrize(("kind", "beyond"), [("tinyint", 300), ("smallint", 202601), ("int", 202601010000), ("decimal(3,1)", 100)])
+def test_a_partition_value_beyond_its_type_is_null(lake, kind, beyond):
+    table = hive(lake, "parquet", "id:int", {f"p={p}/f": parquet({"id": [1]}) for p in (1, 2, beyond)}, f"p:{kind}")
+    cached = "SET enable_query_cache = true, roost_query_cache_rows = 1"
+    for condition, want in ("", (3, 2)), ("WHERE p >= 1", (2, 2)), ("WHERE p >= 2", (1, 1)), ("", (3, 2)), ("WHERE p IS NULL", (1, 0)):
+        assert lake.sql(f"SELECT sum(id), count(p) FROM {table} {condition}", init_command=cached) == (want,), condition
+
+
 def projected(**columns):
     settings = ((column, *one.split("=")) for column, text in columns.items() for one in text.split(";"))
     return {"projection.enabled": "true"} | {f"projection.{column}.{name}": value for column, name, value in settings}

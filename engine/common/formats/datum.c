@@ -41,7 +41,7 @@ static bool parse_time(struct str text, int64_t *ret)
 	       types_time_of(text, ret);
 }
 
-struct datum datum_parse(struct types_type type, struct str text)
+static struct datum parse_unbounded(struct types_type type, struct str text)
 {
 	struct datum d = { .known = false };
 	int64_t micros = 0;
@@ -56,6 +56,34 @@ struct datum datum_parse(struct types_type type, struct str text)
 		d.known = type.kind != TYPES_DATE || micros % DAY == 0;
 		d.number = type.kind == TYPES_DATE ? micros / DAY : micros;
 	}
+	return d;
+}
+
+static bool is_in_range(struct types_type type, __int128 number)
+{
+	__int128 limit = 1;
+	switch (type.kind) {
+	case TYPES_TINYINT:
+		return number == (int8_t)number;
+	case TYPES_SMALLINT:
+		return number == (int16_t)number;
+	case TYPES_INT:
+		return number == (int32_t)number;
+	case TYPES_BIGINT:
+		return number == (int64_t)number;
+	case TYPES_DECIMAL:
+		for (int i = 0; i < type.precision; i++)
+			limit *= 10;
+		return -limit < number && number < limit;
+	default:
+		return true;
+	}
+}
+
+struct datum datum_parse(struct types_type type, struct str text)
+{
+	struct datum d = parse_unbounded(type, text);
+	d.known = d.known && is_in_range(type, d.number);
 	return d;
 }
 
@@ -98,7 +126,8 @@ void datum_print(struct types_type type, struct datum d, struct buf *out)
 bool datum_print_exactly(struct types_type type, struct datum d, struct buf *out)
 {
 	datum_print(type, d, out);
-	const struct datum read = datum_parse(type, buf_str(out));
+	/* A truncated partition value may have more digits than its type. */
+	const struct datum read = parse_unbounded(type, buf_str(out));
 	return read.known && datum_compare(read, d) == 0 && strlen(buf_cstr(out)) == out->len;
 }
 
