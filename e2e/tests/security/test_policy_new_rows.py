@@ -158,6 +158,26 @@ def test_a_write_during_the_check_cannot_take_a_protected_name(engine, form):
     t.refuses(alter, why="cannot move these rows")
 
 
+@pytest.mark.parametrize("form", ["RENAME", "SWAP WITH"])
+def test_a_dropped_partition_cannot_take_a_protected_name(engine, form):
+    t = Table(engine)
+    owner = f"owner_of_{t.short}"
+    for statement in (f"CREATE USER {owner}", f"GRANT ALL ON DATABASE d TO {owner}", f"GRANT ALL ON ALL TABLES IN DATABASE d TO {owner}"):
+        engine.sql(statement)
+    if form == "RENAME":
+        t.write("DROP TABLE {t}")
+    for statement in ("CREATE TABLE {t}_new (id INT, entity STRING) PARTITION BY RANGE (id) "
+                      "(PARTITION low VALUES LESS THAN ('4'), PARTITION high VALUES LESS THAN ('9'))",
+                      "INSERT INTO {t}_new VALUES (4, 'FR')", "ALTER TABLE {t}_new DROP PARTITION high",
+                      f"ALTER TABLE {{t}}_new {form} {t.short}"):
+        engine.sql(statement.format(t=t.name), user=owner)
+    recover = f"RECOVER PARTITION high FROM {t.name}"
+    with pytest.raises(pymysql.MySQLError, match=r"1142.*cannot use this operation"):
+        engine.sql(recover, user=owner)
+    t.write(recover)  # She administers the policy.
+    assert t.rows() == ((4, "FR"),)
+
+
 def test_a_users_own_policy_neither_hides_rows_from_a_swap_nor_tests_hidden_ones(engine):
     t, own = Table(engine), Table(engine, body="e = 'DE'")
     t.refuses("ALTER TABLE {t} SWAP WITH {0}", own.short, why="cannot move hidden rows")

@@ -70,6 +70,8 @@ int sql_protected_statement(struct sql_session *s, const struct sql_statement *s
 	case SQL_STATEMENT_TRUNCATE_TABLE:
 	case SQL_STATEMENT_PROCEDURE:
 		return check(s, db, st->name, SQL_POLICY_ROWS, err);
+	case SQL_STATEMENT_RECOVER: /* A RENAME or SWAP does not check the rows of a dropped partition. */
+		return st->other ? check(s, db, st->name, SQL_POLICY_ROWS, err) : 0;
 	case SQL_STATEMENT_ALTER_TABLE: /* conversions quote values, and properties can expire partitions */
 		if (!st->steps && !st->names.n && !st->where.p)
 			return 0;
