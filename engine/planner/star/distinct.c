@@ -17,7 +17,8 @@ static const struct rel_expr *counted(const struct rel_agg *a, const struct rel_
 static bool counts_one_column(const struct rel *agg, uint32_t *ret)
 {
 	size_t calls = 0;
-	for (const struct rel_agg *a = agg->aggs; a < agg->aggs + agg->n_aggs; a++) {
+	for (size_t i = 0; i < agg->n_aggs; i++) {
+		const struct rel_agg *a = &agg->aggs[i];
 		const struct rel_expr *guard = NULL;
 		uint32_t col = 0;
 		if (!a->distinct)

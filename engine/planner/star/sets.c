@@ -12,9 +12,11 @@ static double combined_groups(const struct distributor *s, struct rel *agg)
 {
 	plan_estimate(s, agg);
 	double groups = agg->rows / (double)agg->n_sets;
-	for (const struct rel_agg *a = agg->aggs; a < agg->aggs + agg->n_aggs; a++)
+	for (size_t call = 0; call < agg->n_aggs; call++) {
+		const struct rel_agg *a = &agg->aggs[call];
 		for (size_t i = 0; a->distinct && i < a->arg->uses.n; i++)
 			groups *= plan_distinct(agg->kids[0], a->arg->uses.v[i]);
+	}
 	return groups;
 }
 
@@ -58,11 +60,13 @@ static struct rel *rows_of_set(struct rel_query *q, const struct rel *agg,
 	for (size_t i = 0; i < agg->n_aggs; i++)
 		rel_cols_push(&one->cols, agg->aggs[i].col);
 	struct rel *rows = rel_new_projection(q, one);
-	for (const struct rel_group *g = agg->groups; g < agg->groups + agg->n_groups; g++)
+	for (size_t i = 0; i < agg->n_groups; i++) {
+		const struct rel_group *g = &agg->groups[i];
 		rel_project(q, rows, g->col,
 		            rel_cols_has(set, g->from)
 		                    ? rel_new_column(q, g->from)
 		                    : rel_new_constant(q, q->columns[g->col].type, NULL));
+	}
 	for (size_t i = 0; i < agg->n_groupings; i++)
 		rel_project(q, rows, agg->groupings[i].col,
 		            grouping_in(q, set, agg->groupings[i].expr));
