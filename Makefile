@@ -221,7 +221,7 @@ plain-duck:
 	@$(MAKE) --no-print-directory CC=gcc SAN= build/roost-duck
 # Their doubles take the place of single functions of files that are linked for others.
 $(O)/tests/engine/sql/dispatch/session_test $(O)/tests/engine/sql/dispatch/show_test: private LDFLAGS_ALL += -Wl,--allow-multiple-definition
-$(O)/tests/engine/scheduler/admit/share_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
+$(O)/tests/engine/scheduler/admit/share_test $(O)/tests/engine/scheduler/admit/fair_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
 $(O)/tests/engine/scheduler/admit/handover_test $(O)/tests/operator/observe/observe_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_ms
 $(O)/tests/operator/observe/conf_test: private LDFLAGS_ALL += -Wl,--wrap=kube_get
 $(O)/tests/engine/catalog/meta/quorum_test: private LDFLAGS_ALL += -Wl,--wrap=meta_peers_send,--wrap=meta_clocks_compare

@@ -12,6 +12,17 @@
 
 enum { MB = 1000000, LARGE = 200 };
 
+/* The clock stands still, since a pause between two arrivals would change their order. */
+int64_t __real_clock_mono_us(void);
+int64_t __wrap_clock_mono_us(void);
+int64_t __wrap_clock_mono_us(void)
+{
+	static int64_t now_us;
+	if (!now_us)
+		now_us = __real_clock_mono_us();
+	return now_us;
+}
+
 /* One compute node of 100 MB. */
 static struct admit *make(int slots)
 {
