@@ -402,8 +402,8 @@ static enum plan_cache_choice choose(struct cached *c)
 		plan_make_coarse(c);
 	const bool defers = in->cache->defers && !in->output &&
 	                    cache_may_defer(in->cache->store, c->p->dag->cached.family);
-	if (is_asked(
-		    c)) /* It waits for the background only if its tasks cost more than its hits save. */
+	/* A session that asks for the cache leaves its entries to the background only if their tasks cost more than its hits save. */
+	if (is_asked(c))
 		return defers && ((int64_t)use.tasks - 1) * TASK_ROWS > use.hit_rows
 		               ? PLAN_CACHE_BACKGROUND
 		               : PLAN_CACHE_NOW;

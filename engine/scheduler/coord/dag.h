@@ -44,8 +44,8 @@ struct coord_task {
 	json_t *inputs;
 	int part; /* of hashed inputs; -1: none */
 	int64_t est_bytes;
-	VEC(struct cache_labeled_key)
-	entries; /* The entries of the query cache that it computes. */
+	/* The entries of the query cache that the task computes, in the order of their labels. */
+	VEC(struct cache_labeled_key) entries;
 	struct {
 		int from, to;      /* partitions */
 		size_t first, end; /* of these tasks */
