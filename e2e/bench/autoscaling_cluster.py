@@ -174,15 +174,18 @@ class Arm:
     def hpas(self) -> list[Any]:
         return list(self.quick.api.get(f"/apis/autoscaling/v2/namespaces/{self.namespace}/horizontalpodautoscalers")["items"])
 
+    def stop_autoscaling(self, policy: dict[str, Any]) -> None:
+        self.quick.patch({"starRocksCnSpec": dict.fromkeys(policy)})
+        wait_until("no HPA", lambda: not self.hpas())
+        self.resize(1)
+
     def autoscale(self, policy: dict[str, Any]) -> None:
         """A new autoscaler, which remembers no earlier run, on one idle CN. KEDA has an HPA too."""
         def idle() -> bool:
             pods = self.quick.api.get(f"/apis/metrics.k8s.io/v1beta1/namespaces/{self.namespace}/pods")["items"]
             usage = [c["usage"]["cpu"] for p in pods if p["metadata"]["name"].startswith(f"{NAME}-cn") for c in p["containers"]]
             return len(usage) == 1 and (usage[0] == "0" or (usage[0].endswith("n") and int(usage[0][:-1]) < 0.4e6 * int(CPU[:-1])))
-        self.quick.patch({"starRocksCnSpec": dict.fromkeys(policy)})
-        wait_until("no HPA", lambda: not self.hpas())
-        self.resize(1)
+        self.stop_autoscaling(policy)
         wait_until("the CN's metrics are idle", idle, 120)
         self.quick.patch({"starRocksCnSpec": policy})
         wait_until("the HPA has its metric", lambda: any((c["type"], c["status"]) == ("ScalingActive", "True")

@@ -252,14 +252,14 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
         yield row(number, "Roost", *cells(run["roost"], modelled(flags, None)))
         yield row(number, f"HPA, {run['target']}%", *cells(run["hpa"], modelled(flags, run["target"])))
     yield from evaluations(measured)
-    idle = min((s[-1]["idle"] - s[0]["idle"]) / (s[-1]["at"] - s[0]["at"]) for s in (run["roost"]["samples"] for run in runs))
+    samples = [run[policy]["samples"] for run in runs for policy in ("roost", "hpa")]
+    idle = min((s[-1]["idle"] - s[0]["idle"]) / (s[-1]["at"] - s[0]["at"]) for s in samples)
     yield textwrap.dedent(f"""
-        - Two clusters run side by side, each with 1 to {MOST} CNs of {CPU} CPU and {CORES} slots. Such a CN stands for one of
+        - Two clusters run in turn, each with 1 to {MOST} CNs of {CPU} CPU and {CORES} slots. Such a CN stands for one of
           {CORES} cores, and serves {measured["start"] * SPEED:.0f} s after it is ordered. At least {idle:.1f} cores were idle on average.
         - {ANALYSTS} analysts arrive within {ARRIVAL} s at one CN, and stay for {measured["minutes"]:g} minutes.
           Each waits for a report and thinks for {THINK} s on average. A report runs on every CN. On one it takes
           {WORK / CORES:.0f} s on average, as do {WORK} CPU seconds on {CORES} cores.
-        - The machine's cores are saturated at times while both pools are large, which slows both.
         - The p95 of a short run is that of the climb from one CN. Node hours are the lifetimes of the CN pods during the run.
         - Time runs {SPEED} times as fast, as in the [month end](#a-month-end-on-kubernetes), and all times here are multiplied by {SPEED}.
         - A larger pool does more work: its analysts ask again sooner, and more CNs repeat a part of each report. An estimate from it is
@@ -275,8 +275,14 @@ def policy_of(arm: Analysts, target: int) -> dict[str, Any]:
 
 
 def compare(arms: list[Analysts], seed: int, target: int, cost: Cost, start: float, minutes: float) -> dict[str, Any]:
-    each(arms, lambda arm: arm.autoscale(policy_of(arm, target)))
-    return {"target": target, **dict(each(arms, lambda arm: (arm.policy, arm.serve(seed, cost, start, minutes * 60 / SPEED))))}
+    """The arms run in turn, because two large pools saturate a small machine."""
+    run: dict[str, Any] = {"target": target}
+    for arm in arms:
+        policy = policy_of(arm, target)
+        arm.autoscale(policy)
+        run[arm.policy] = arm.serve(seed, cost, start, minutes * 60 / SPEED)
+        arm.stop_autoscaling(policy)
+    return run
 
 
 def measure(cluster: Cluster, targets: list[int], minutes: float) -> Iterator[dict[str, Any]]:
