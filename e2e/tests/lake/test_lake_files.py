@@ -127,6 +127,13 @@ def test_a_partition_value_beyond_its_type_is_null(lake, kind, beyond):
         assert lake.sql(f"SELECT sum(id), count(p) FROM {table} {condition}", init_command=cached) == (want,), condition
 
 
+@pytest.mark.parametrize(("kind", "odd"), [("date", "2026-02-03_v2"), ("timestamp", "2026-02-03-10"), ("timestamp", "2026-02-03_10")])
+def test_a_partition_value_that_only_begins_with_a_date_is_null(lake, kind, odd):
+    table = hive(lake, "parquet", "id:int", {"p=2026-01-01/f": parquet({"id": [1]}), f"p={odd}/f": parquet({"id": [2]})}, f"p:{kind}")
+    assert lake.sql(f"SELECT p FROM {table} WHERE id = 2") == ((None,),)
+    assert lake.sql(f"SELECT id FROM {table} WHERE p IS NULL") == ((2,),)
+
+
 def projected(**columns):
     settings = ((column, *one.split("=")) for column, text in columns.items() for one in text.split(";"))
     return {"projection.enabled": "true"} | {f"projection.{column}.{name}": value for column, name, value in settings}

@@ -1,5 +1,7 @@
 #include "engine/common/formats/datum.h"
 
+#include <ctype.h>
+
 #include "engine/common/types/text.h"
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
@@ -33,12 +35,24 @@ static bool parse_scaled(struct str text, int scale, __int128 *ret)
 	       types_integer_of(buf_str(&digits), ret);
 }
 
-/* Not "0001-01-01 (BC)", not "infinity". */
+/* Only the ISO form has the same meaning in a scan, which reads "2026-02-03_v2" as NULL. */
 static bool parse_time(struct str text, int64_t *ret)
 {
+	static const char form[] = "0000-00-00 00:00:00.000000000";
+	const size_t date = strlen("0000-00-00"), minutes = strlen("0000-00-00 00:00"),
+		     seconds = strlen("0000-00-00 00:00:00");
 	text.len -= str_ends(text, "+00") ? 3 : 0;
-	return text.len >= 10 && text.p[4] == '-' && !str_ends(text, ")") &&
-	       types_time_of(text, ret);
+	if (text.len >= sizeof(form) ||
+	    (text.len < seconds && text.len != date && text.len != minutes))
+		return false;
+	for (size_t i = 0; i < text.len; i++) {
+		const char c = text.p[i];
+		const bool fits = form[i] == '0' ? isdigit((unsigned char)c)
+		                                 : c == form[i] || (i == date && c == 'T');
+		if (!fits)
+			return false;
+	}
+	return types_time_of(text, ret);
 }
 
 static struct datum parse_unbounded(struct types_type type, struct str text)
