@@ -217,11 +217,20 @@ size_t ast_arg_count(const json_t *function)
 	return json_array_size(json_object_get(function, "arguments"));
 }
 
+json_t *ast_new_branch(json_t *when, json_t *then)
+{
+	return json_pack("{s:o, s:o}", "when_expr", when, "then_expr", then);
+}
+
+json_t *ast_new_case_of(json_t *branches, json_t *otherwise)
+{
+	return json_pack("{s:s, s:s, s:s, s:o, s:o}", "class", "CASE", "type", "CASE_EXPR", "alias",
+	                 "", "case_checks", branches, "else_expr", otherwise);
+}
+
 json_t *ast_new_case(json_t *when, json_t *then, json_t *otherwise)
 {
-	return json_pack("{s:s, s:s, s:s, s:[{s:o, s:o}], s:o}", "class", "CASE", "type",
-	                 "CASE_EXPR", "alias", "", "case_checks", "when_expr", when, "then_expr",
-	                 then, "else_expr", otherwise);
+	return ast_new_case_of(json_pack("[o]", ast_new_branch(when, then)), otherwise);
 }
 
 json_t *ast_new_not_null(const json_t *e)

@@ -61,6 +61,9 @@ json_t *ast_new_lambda(const char *parameters, json_t *body);
 json_t *ast_new_parameter(const char *name);
 json_t *ast_new_compare(const char *type, json_t *left, json_t *right);
 json_t *ast_new_case(json_t *when, json_t *then, json_t *otherwise);
+json_t *ast_new_branch(json_t *when, json_t *then);
+/* A CASE with an array of ast_new_branch(). */
+json_t *ast_new_case_of(json_t *branches, json_t *otherwise);
 json_t *ast_new_not_null(const json_t *e);                /* of a copy */
 json_t *ast_new_cast(json_t *expr, const char *type);     /* "DECIMAL(10,2)" */
 json_t *ast_new_try_cast(json_t *expr, const char *type); /* NULL where it fails */

@@ -43,12 +43,9 @@ static json_t *case_expression(struct qp *p)
 		qp_expect(p, "WHEN");
 		json_t *when = qp_expression(p);
 		qp_expect(p, "THEN");
-		json_array_append_new(arms, json_pack("{s:o, s:o}", "when_expr", when, "then_expr",
-		                                      qp_expression(p)));
+		json_array_append_new(arms, ast_new_branch(when, qp_expression(p)));
 	} while (qp_at(p, "WHEN"));
-	json_t *e = ast_new_case(json_null(), json_null(),
-	                         qp_accept(p, "ELSE") ? qp_expression(p) : ast_new_null());
-	json_object_set_new(e, "case_checks", arms);
+	json_t *e = ast_new_case_of(arms, qp_accept(p, "ELSE") ? qp_expression(p) : ast_new_null());
 	qp_expect(p, "END");
 	const bool grows =
 		copied > COPIED_MAX ||

@@ -25,9 +25,7 @@ static json_t *names(struct qp *p)
 
 static json_t *empty_case(const json_t *alias)
 {
-	json_t *e = ast_new_case(json_null(), json_null(), ast_new_null());
-	json_array_clear(json_object_get(e, "case_checks"));
-	return ast_alias(e, json_string_value(alias));
+	return ast_alias(ast_new_case_of(json_array(), ast_new_null()), json_string_value(alias));
 }
 
 static void add_arm(struct qp *p, json_t *e, json_t *value)
@@ -36,7 +34,7 @@ static void add_arm(struct qp *p, json_t *e, json_t *value)
 	json_t *when = ast_new_compare("COMPARE_EQUAL", ast_new_column(ENTRY, "i"),
 	                               ast_new_int((int64_t)json_array_size(arms)));
 	qp_count(p, ARM_NODES);
-	json_array_append_new(arms, json_pack("{s:o, s:o}", "when_expr", when, "then_expr", value));
+	json_array_append_new(arms, ast_new_branch(when, value));
 }
 
 static json_t *label(struct qp *p, const json_t *columns)

@@ -118,21 +118,17 @@ static bool starts_divide_partitions(const struct labeling *l)
 /* NULL passes no comparison, and is stored in the first range. */
 static json_t *label_expression(const struct labeling *l, const char *scan)
 {
-	json_t *expression = NULL;
+	if (!l->starts.n)
+		return NULL;
+	json_t *branches = json_array();
 	for (size_t label = l->starts.n; label > 0; label--) {
 		json_t *start =
 			ast_new_cast(ast_new_string(l->starts.v[label - 1]), l->column->type);
 		json_t *test = ast_new_compare("COMPARE_GREATERTHANOREQUALTO",
 		                               ast_new_column(scan, l->column->name), start);
-		_cleanup_json_ json_t *one =
-			ast_new_case(test, ast_new_int((int64_t)label), ast_new_int(0));
-		if (expression)
-			json_array_extend(json_object_get(expression, "case_checks"),
-			                  json_object_get(one, "case_checks"));
-		else
-			expression = json_incref(one);
+		json_array_append_new(branches, ast_new_branch(test, ast_new_int((int64_t)label)));
 	}
-	return expression;
+	return ast_new_case_of(branches, ast_new_int(0));
 }
 
 json_t *plan_label_ranges(const struct plan_scan *s, const struct meta_partitions *partitions,

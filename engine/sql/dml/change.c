@@ -210,19 +210,15 @@ static json_t *action(const struct builder *b)
 {
 	if (!b->merges)
 		return ast_new_int(action_of(json_array_get(b->clauses, 0), 0));
-	json_t *checks = json_array(),
-	       *choice = ast_new_case(json_null(), json_null(), ast_new_null());
+	json_t *branches = json_array();
 	DATA_EACH(clause, b->clauses) {
 		json_t *side = (data_is(clause, "action", "INSERT") ? is_null : not_null)(
 			target_column(b, ROW));
+		json_t *when = both(side, json_deep_copy(json_object_get(clause, "when")));
 		json_array_append_new(
-			checks,
-			json_pack("{s:o, s:o}", "when_expr",
-		                  both(side, json_deep_copy(json_object_get(clause, "when"))),
-		                  "then_expr", ast_new_int(action_of(clause, clause_at))));
+			branches, ast_new_branch(when, ast_new_int(action_of(clause, clause_at))));
 	}
-	json_object_set_new(choice, "case_checks", checks);
-	return choice;
+	return ast_new_case_of(branches, ast_new_null());
 }
 
 static json_t *window_over(const json_t *window, const json_t *partitions)

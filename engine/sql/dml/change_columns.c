@@ -89,26 +89,21 @@ static void convert(const struct sql_change *c, struct plan_query *q, const json
 
 static json_t *final_value(const struct sql_change *c, size_t column, size_t n_columns)
 {
-	_cleanup_json_ json_t *checks = json_array();
-	for (size_t i = 0; i < c->values.n; i++)
-		if (c->values.v[i].column == column)
-			json_array_append_new(
-				checks,
-				json_pack("{s:o, s:o}", "when_expr",
-			                  is_action(converted(n_columns), c->values.v[i].action),
-			                  "then_expr", converted(n_columns + 1 + i)));
-	json_t *otherwise = NULL;
-	if (sql_change_overwrites(c, column)) {
-		otherwise = json_incref(data_get(checks, "0.then_expr"));
-		json_array_remove(checks, 0);
-	} else {
-		otherwise = converted(column);
+	_cleanup_json_ json_t *branches = json_array();
+	json_t *otherwise = sql_change_overwrites(c, column) ? NULL : converted(column);
+	for (size_t i = 0; i < c->values.n; i++) {
+		if (c->values.v[i].column != column)
+			continue;
+		json_t *value = converted(n_columns + 1 + i);
+		if (!otherwise) {
+			otherwise = value;
+			continue;
+		}
+		json_t *when = is_action(converted(n_columns), c->values.v[i].action);
+		json_array_append_new(branches, ast_new_branch(when, value));
 	}
-	if (!json_array_size(checks))
-		return otherwise;
-	json_t *choice = ast_new_case(json_null(), json_null(), otherwise);
-	json_object_set(choice, "case_checks", checks);
-	return choice;
+	return json_array_size(branches) ? ast_new_case_of(json_incref(branches), otherwise)
+	                                 : otherwise;
 }
 
 int sql_change_shape(const struct sql_change *c, struct plan_query *q, const json_t *columns,
