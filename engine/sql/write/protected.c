@@ -1,6 +1,7 @@
 #include "engine/sql/write/protected.h"
 
 #include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/access/protected_name.h"
 #include "engine/sql/query/external/identity.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
@@ -48,6 +49,28 @@ static int check_show(struct sql_session *s, const struct sql_show *q, struct er
 	return 0;
 }
 
+/* Tables that return from the recycle bin, or arrive with their database, take protected names with rows that nothing has checked.
+ * A NULL name means all names in the database. */
+static int check_vacant_names(struct sql_session *s, const char *db, const char *name,
+                              struct err *err)
+{
+	struct meta *m = s->server->meta;
+	const struct meta_who me = sql_who(s);
+	meta_rdlock(m);
+	_cleanup_json_ json_t *attachments = meta_names_heritage(m, db, name);
+	const bool controls = meta_may_apply(m, &me, attachments);
+	meta_rdunlock(m);
+	if (controls)
+		return 0;
+	const struct sql_query_context cx = sql_policy_context(s);
+	_cleanup_json_ json_t *restricting = NULL;
+	if (sql_policy_gains(&cx, attachments, NULL, &restricting, err) < 0)
+		return err->code;
+	return restricting ? sql_policy_deny(json_array_get(restricting, 0),
+	                                     "move unchecked rows to", name ? name : db, err)
+	                   : 0;
+}
+
 static bool may_change_columns(enum sql_statement_kind kind)
 {
 	return (kind >= SQL_STATEMENT_DROP_DATABASE && kind <= SQL_STATEMENT_RENAME_DATABASE) ||
@@ -71,7 +94,10 @@ int sql_protected_statement(struct sql_session *s, const struct sql_statement *s
 	case SQL_STATEMENT_PROCEDURE:
 		return check(s, db, st->name, SQL_POLICY_ROWS, err);
 	case SQL_STATEMENT_RECOVER: /* A RENAME or SWAP does not check the rows of a dropped partition. */
-		return st->other ? check(s, db, st->name, SQL_POLICY_ROWS, err) : 0;
+		return st->other ? check(s, db, st->name, SQL_POLICY_ROWS, err)
+		                 : check_vacant_names(s, db, st->name, err);
+	case SQL_STATEMENT_RENAME_DATABASE:
+		return check_vacant_names(s, st->other, NULL, err);
 	case SQL_STATEMENT_ALTER_TABLE: /* conversions quote values, and properties can expire partitions */
 		if (!st->steps && !st->names.n && !st->where.p)
 			return 0;

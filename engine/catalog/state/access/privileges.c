@@ -376,13 +376,8 @@ bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db)
 	return sum_of(&m->state, who, &target).may;
 }
 
-bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
-                            const char *name)
+bool meta_may_apply(struct meta *m, const struct meta_who *who, const json_t *attachments)
 {
-	_cleanup_json_ json_t *attachments = json_array();
-	meta_policies_of_rows(m, db, name, attachments);
-	if (!json_array_size(attachments))
-		return true;
 	DATA_EACH(a, attachments) {
 		const struct target policy =
 			target_of(&m->state, meta_on_called(data_text(a, "kind")),
@@ -390,6 +385,18 @@ bool meta_controls_policies(struct meta *m, const struct meta_who *who, const ch
 		if (!(sum_of(&m->state, who, &policy).may & META_MAY(APPLY)))
 			return false;
 	}
+	return true;
+}
+
+bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
+                            const char *name)
+{
+	_cleanup_json_ json_t *attachments = json_array();
+	meta_policies_of_rows(m, db, name, attachments);
+	if (!json_array_size(attachments))
+		return true;
+	if (!meta_may_apply(m, who, attachments))
+		return false;
 	const struct target table = target_of(&m->state, META_ON_ANY, db, name);
 	return sum_of(&m->state, who, &table).may & META_MAY(ALTER);
 }

@@ -148,6 +148,8 @@ bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db);
 /* Whether the table has no policy that the user could not detach. Under the read lock. */
 bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
                             const char *name);
+/* Whether the user has APPLY on the policies of all these attachments. */
+bool meta_may_apply(struct meta *m, const struct meta_who *who, const json_t *attachments);
 
 /* IMPERSONATE on a role covers its members, except administrators. These functions take the read lock.
  * A scope is a new array of the roles on which a user has that privilege. Inherited and inactive roles make a member too. */

@@ -192,6 +192,24 @@ json_t *meta_name_heritage(struct meta *m, const struct meta_table *t, const cha
 	return heir.policies;
 }
 
+json_t *meta_names_heritage(struct meta *m, const char *db, const char *name)
+{
+	autofree char *own_db = xstrdup(db);
+	const struct meta_table heir = { .db = own_db };
+	if (name)
+		return meta_name_heritage(m, &heir, name);
+	json_t *all = json_array();
+	_cleanup_json_ json_t *definitions = meta_state_definitions(&m->state, META_PROTECTED_NAME);
+	DATA_EACH(d, definitions) {
+		if (!data_is(d, "is.database", db))
+			continue;
+		_cleanup_json_ json_t *some =
+			meta_name_heritage(m, &heir, data_text(d, "is.table"));
+		meta_policies_add(all, some);
+	}
+	return all;
+}
+
 void meta_name_occupy(struct meta_state *s, struct meta_table *t)
 {
 	/* These describe another name, of which the table is a copy or which it had before. They must not weaken this one. */

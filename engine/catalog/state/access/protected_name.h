@@ -18,6 +18,9 @@ char *meta_protected_name_key(const char *db, const char *name);
 void meta_attachment_lend(json_t *attachment, const char *temporary, const char *model);
 /* Returns a new array of the attachments that t would inherit with this name, or NULL. */
 json_t *meta_name_heritage(struct meta *m, const struct meta_table *t, const char *name);
+/* Returns a new array of the attachments that any table would inherit with this name or, if that is NULL, with one in the database.
+ * It is NULL or empty if there are none. */
+json_t *meta_names_heritage(struct meta *m, const char *db, const char *name);
 
 /* Commands call the following functions. This one protects a name, and must run before its table loses it. A NULL name means all names in the
  * database. */
