@@ -57,8 +57,7 @@ void bind_derived_outputs(const json_t *query, size_t at, json_t *values)
 	}
 }
 
-/* A packed VALUES list has become a SELECT, whose item chooses among the templates of a column (typed_values.c). */
-static void add_templates(json_t *item, json_t *values)
+void bind_derived_templates(json_t *item, json_t *values)
 {
 	DATA_EACH(check, json_object_get(item, "case_checks"))
 		(void)json_array_append(values, json_object_get(check, "then_expr"));
@@ -80,7 +79,8 @@ void bind_derived_values(json_t *tree, const char *alias, const char *column, js
 	const json_t *list = find(tree, "alias", alias);
 	DATA_EACH(row, json_object_get(list, "values"))
 		(void)json_array_append(values, json_array_get(row, at));
-	add_templates(json_array_get(data_get(list, "subquery.node.select_list"), at), values);
+	bind_derived_templates(json_array_get(data_get(list, "subquery.node.select_list"), at),
+	                       values);
 }
 
 static int stop_at_optional(void *alias, json_t *node, struct err *err)

@@ -9,6 +9,8 @@ json_t *bind_derived_query(json_t *tree, const char *alias);
 json_t *bind_derived_item(json_t *tree, const char *alias, const char *column);
 /* Appends the query's select item at that position, or that of each part that supplies rows to a set operation or a recursive CTE. */
 void bind_derived_outputs(const json_t *query, size_t at, json_t *values);
+/* A packed VALUES list becomes a SELECT (typed_values.c). Appends the templates among which its item chooses. */
+void bind_derived_templates(json_t *item, json_t *values);
 /* Appends the expressions from which the relation's column takes its values: those outputs, or one for each row of
  * VALUES or, if that is packed, for each template. */
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values);

@@ -9,6 +9,7 @@
 #include "engine/parser/ast/depth.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/packed.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/assign.h"
@@ -161,6 +162,7 @@ static int values(struct typed *t, json_t *ref)
 			bind_typed_probe_column(t, column, n, row.v[c]);
 	}
 	(void)json_object_del(ref, PLAN_VALUES_TARGETS);
+	t->has_unchecked_date |= json_object_get(ref, AST_PACKED) != NULL;
 	if (rc == 0)
 		bind_typed_unpack(ref);
 	know_row(t, ast_str(ref, "alias"), "col", &row);

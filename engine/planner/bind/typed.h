@@ -36,6 +36,9 @@ struct typed_quotients {
 	const json_t *latest_key; /* the last expression that was one of them */
 };
 
+/* The binder does not check the constant text of these parsers, as in to_date(text, template), where it meets them. */
+#define TYPED_UNCHECKED_PARSERS "roost_parse_time roost_to_tera_timestamp"
+
 struct typed {
 	struct plan_query *q;
 	const struct bind_catalog *catalog;
@@ -63,7 +66,7 @@ struct typed {
 	struct types_type noted;
 	/* computes_nan is true if the statement may compute NaN. It is valid once has_sought_nan is set. */
 	bool has_sought_nan, computes_nan;
-	bool has_date_template; /* A call such as to_date(text, template) has been bound. */
+	bool has_unchecked_date; /* One of TYPED_UNCHECKED_PARSERS or a packed VALUES list has been bound. */
 	enum typed_place place;
 	bool has_invalid_operand; /* err is set, and the expression at hand must fail. */
 	bool defers_failure; /* Another operand of an AND, OR, CASE or if() may decide the result. */
@@ -95,6 +98,11 @@ void bind_typed_probe_column(struct typed *t, json_t *const *items, size_t n,
                              struct types_type type);
 /* typed_values.c: a VALUES list that is packed (ast/packed.h) becomes a subquery. Its templates have their types. */
 void bind_typed_unpack(json_t *ref);
+/* Returns a new expression over a template and `cell`, the array of its literals; or NULL to skip the template. */
+typedef json_t *(*bind_typed_cell_probe)(const json_t *template, json_t *cell);
+/* If e is a column of such a list, returns a new subquery for the least value that a probe has in any row. Else returns NULL. */
+json_t *bind_typed_search_packed(const struct typed *t, const json_t *e,
+                                 bind_typed_cell_probe probe);
 /* typed_cast.c: a cast and its operand. */
 int bind_typed_cast(struct typed *t, json_t *e, struct types_type *ret);
 /* typed_expr.c: e and all below it. */
@@ -191,6 +199,8 @@ int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
 int bind_typed_check(const struct typed_call *c, const char *name);
 /* Adds a warning to the query if e is a constant, of type `from`, that is no value of the type `to`. */
 void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to);
+/* Does the same for the times that a subquery of IN selects. Their definitions are appended to `items`. */
+void bind_typed_warn_times(struct typed *t, json_t *items, struct types_type to);
 void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to);
 /* Inside a comparison, these reject an operand of arithmetic that is no number, and the finished cast e of a literal if it is NULL. */
 void bind_typed_compared_number(struct typed *t, json_t *e, struct types_type from);

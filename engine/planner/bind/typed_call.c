@@ -552,6 +552,7 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 		rc = bind_standard_call(&c, name, ret);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
+	t->has_unchecked_date |= bind_is_one_of(name, TYPED_UNCHECKED_PARSERS);
 	struct types_type parsed = { 0 };
 	_cleanup_json_ json_t *text = bind_check_parsed(&c, name, &parsed);
 	bool has_null = false;

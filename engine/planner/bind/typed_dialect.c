@@ -17,7 +17,8 @@ static int mark_as_tried(void *arg, json_t *node, struct err *err)
 {
 	(void)arg;
 	(void)err;
-	if (bind_is_one_of(ast_str(node, "function_name"), "roost_parse_time roost_str_to_date"))
+	if (bind_is_one_of(ast_str(node, "function_name"),
+	                   TYPED_UNCHECKED_PARSERS " roost_str_to_date"))
 		json_object_set_new(node, "try_cast", json_true());
 	return 0;
 }

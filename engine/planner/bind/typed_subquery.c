@@ -5,6 +5,7 @@
 #include "engine/common/types/sketch.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/planner/bind/derived.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
 #include "engine/planner/bind/typed_standard.h"
@@ -12,19 +13,18 @@
 #include "engine/planner/bind/strict.h"
 #include "lib/data/json.h"
 
-/* Checks the constants that a subquery selects as a string column, which is compared with a value of type `to`.
- * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
-static void check_selected(struct typed *t, const json_t *node, size_t at, struct types_type to)
+/* Checks the constants that a subquery selects as a string or a time, which is compared with a value of type `to`. */
+static void check_selected(struct typed *t, const json_t *node, size_t at, struct types_type from,
+                           struct types_type to)
 {
-	json_t *item = json_array_get(json_object_get(node, "select_list"), at);
-	if (item)
-		bind_typed_warn(t, item, types_of(TYPES_VARCHAR), to);
-	DATA_EACH(part,
-	          data_is(node, "setop_type", "UNION") ? json_object_get(node, "children") : NULL)
-		check_selected(t, part, at, to);
+	_cleanup_json_ json_t *items = json_array();
+	bind_derived_outputs(node, at, items);
+	if (types_is_time(from))
+		bind_typed_warn_times(t, items, to);
+	DATA_EACH(item, types_is_time(from) ? NULL : items)
+		bind_typed_warn(t, item, from, to);
 }
 
-/* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
 static int match_subquery(struct typed *t, enum types_use use, json_t *left, json_t *node,
                           const struct typed_row *row)
 {
@@ -45,8 +45,8 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		x = pair[0];
 		bind_standard_literal(operand, &x, y);
 		bind_typed_warn(t, operand, x, y);
-		if (y.kind == TYPES_VARCHAR)
-			check_selected(t, node, i, x);
+		if (y.kind == TYPES_VARCHAR || types_is_time(y))
+			check_selected(t, node, i, y, x);
 		if (!tuple && use == TYPES_ORDER &&
 		    bind_time_order_subquery_with_strings(t, left, x, node, row))
 			return 0;

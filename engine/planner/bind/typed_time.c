@@ -231,7 +231,6 @@ bool bind_time_call(const struct typed_call *c, const char *name, struct types_t
 		return difference_of_texts(c, ret);
 	if (strcmp(name, "roost_str_to_date") == 0)
 		check_parsed(c);
-	c->t->has_date_template |= strcmp(name, "roost_parse_time") == 0;
 	const size_t at = strcmp(name, "date_part") == 0;
 	if (c->n != at + 1)
 		return false;

@@ -3,6 +3,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/packed.h"
+#include "engine/planner/bind/derived.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -85,4 +86,39 @@ void bind_typed_unpack(json_t *ref)
 	query = ast_new_select(cells, ast_new_subquery(query, TEXTS), NULL);
 	query = ast_new_select(values, ast_new_subquery(query, CELLS), NULL);
 	plan_become(ref, ast_new_subquery(query, ""));
+}
+
+/* Replaces a template by its probe, or by NULL. Returns whether it has a probe. */
+static bool become_probe(json_t *template, json_t *cell, bind_typed_cell_probe probe)
+{
+	json_t *made = probe(template, cell);
+	plan_become(template, made ? made : ast_new_null());
+	return made;
+}
+
+json_t *bind_typed_search_packed(const struct typed *t, const json_t *e,
+                                 bind_typed_cell_probe probe)
+{
+	const char *relation = NULL, *column = NULL;
+	if (!ast_column(e, &relation, &column) || !str_starts(str_of(column), "col") ||
+	    plan_query_find(t->q, relation))
+		return NULL;
+	const json_t *list = bind_derived_query(t->q->node, relation);
+	if (!data_is(list, "from_table.alias", CELLS))
+		return NULL;
+	_cleanup_json_ json_t *cell = ast_new_column(CELLS, column), *templates = json_array(),
+			      *item = NULL;
+	DATA_EACH(candidate, json_object_get(list, "select_list"))
+		if (!item && data_is(candidate, "alias", column))
+			item = json_deep_copy(candidate);
+	bool any = false;
+	bind_derived_templates(item, templates);
+	DATA_EACH(template, templates)
+		any |= become_probe(template, cell, probe);
+	if (!any)
+		return NULL;
+	json_t *found = ast_new_call1("min", ast_alias(TAKE_PTR(item), ""));
+	json_t *query = ast_new_select(json_pack("[o]", found),
+	                               json_incref(json_object_get(list, "from_table")), NULL);
+	return ast_new_subquery_value("SCALAR", query, NULL, NULL);
 }

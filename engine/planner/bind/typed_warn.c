@@ -144,14 +144,18 @@ static bool add_definitions(const struct typed *t, const json_t *e, json_t *all)
 	return true;
 }
 
-/* Reports keep their periods in a CTE: WITH p AS (SELECT '2026-02-31' AS last_day). Returns a new array of e, and of the expressions
- * that it reads through scalar subqueries, derived tables and CTEs. */
-static json_t *definitions_of(const struct typed *t, json_t *e)
+/* Reports keep their periods in a CTE: WITH p AS (SELECT '2026-02-31' AS last_day). Appends the expressions that those of the array
+ * read through scalar subqueries, derived tables and CTEs. */
+static void add_all_definitions(const struct typed *t, json_t *all)
 {
-	json_t *all = json_pack("[O]", e);
 	for (size_t i = 0, searches = 0; i < json_array_size(all) && searches < SOURCES_MAX; i++)
 		searches += add_definitions(t, json_array_get(all, i), all);
-	return all;
+}
+
+/* A failed cast has left a warning. Without one or an unchecked date, the search for a time's definitions is not worth its time. */
+static bool may_have_invalid_time(const struct typed *t)
+{
+	return t->has_unchecked_date || json_array_size(t->q->warnings);
 }
 
 static int stop_at_date_literal(void *ret, json_t *node, struct err *err)
@@ -165,7 +169,7 @@ static int stop_at_date_parser(void *ret, json_t *node, struct err *err)
 {
 	(void)err;
 	if (!bind_is_one_of(ast_str(node, "function_name"),
-	                    "roost_parse_time roost_str_to_date roost_time"))
+	                    TYPED_UNCHECKED_PARSERS " roost_str_to_date roost_time"))
 		return 0;
 	if (data_get_bool(node, "try_cast", false))
 		return AST_SKIP;
@@ -181,34 +185,77 @@ static bool is_always_null(struct typed *t, const json_t *e)
 	return is_decided(t, has_value, IS_FALSE);
 }
 
-/* Returns the literal on which a constant time fails, as in to_date('31.02.2026', 'DD.MM.YYYY') or a CTE's DATE '2026-02-31'; else NULL. */
-static const char *unparsed_date(struct typed *t, json_t *e, bool is_in_place)
+/* Returns a new expression for the literal on which a time fails, as in to_date('31.02.2026', 'DD.MM.YYYY') or a CTE's
+ * DATE '2026-02-31'. Its value is NULL if the time does not fail. `cell` is NULL, or the array of a template's literals. Returns NULL if
+ * the time parses no literal. */
+static json_t *failure_of(const json_t *time, json_t *cell, bool is_in_place)
 {
+	_cleanup_json_ json_t *e = ast_alias(ast_expanded(time), "");
 	json_t *parser = NULL;
 	const char *text = NULL;
-	if (t->computed == COMPUTED_MAX || t->has_invalid_operand || !is_computable(t, e) ||
-	    ast_walk(e, stop_at_date_parser, (void *)&parser, NULL) == 0 ||
-	    ast_walk(parser, stop_at_date_literal, (void *)&text, NULL) == 0)
+	if (ast_walk(e, stop_at_date_parser, (void *)&parser, NULL) == 0 ||
+	    (ast_walk(parser, stop_at_date_literal, (void *)&text, NULL) == 0 && !cell))
 		return NULL;
 	/* A cast in place has been checked. A template with YY compares the results of its own parsers. */
-	if (is_in_place && (parser == e || !data_is(parser, "function_name", "roost_parse_time")))
+	if (is_in_place &&
+	    (data_is(time, "function_name", "roost_parse_time") ||
+	     !bind_is_one_of(ast_str(parser, "function_name"), TYPED_UNCHECKED_PARSERS)))
 		return NULL;
-	t->computed++;
-	return is_always_null(t, parser) && is_always_null(t, e) ? text : NULL;
+	json_t *literal = text ? ast_new_string(text) : ast_new_null();
+	if (cell)
+		literal = sql_macro("(cell, fixed) -> coalesce(list_filter(cell, s -> "
+		                    "regexp_matches(s, '" AST_DATE_LITERAL "'))[1], fixed)",
+		                    json_pack("[O,o]", cell, literal));
+	return sql_macro(
+		"(parser, e, text) -> CASE WHEN parser IS NULL AND e IS NULL THEN text END",
+		json_pack("[o,o,o]", bind_without_checks(parser), bind_without_checks(e), literal));
 }
 
-/* Returns the literal of an invalid date among the values of e, which is a time or a string; else NULL. */
-static const char *invalid_date(struct typed *t, json_t *e, bool is_text)
+static json_t *failure_of_template(const json_t *time, json_t *cell)
 {
-	/* A failed cast has left a warning. Without one or a template, the search for definitions is not worth its time. */
-	const bool searches = is_text || t->has_date_template || json_array_size(t->q->warnings);
-	_cleanup_json_ json_t *values = searches ? definitions_of(t, e) : json_pack("[O]", e);
-	DATA_EACH(value, values) {
-		const char *text =
-			is_text ? ast_invalid_date(value) : unparsed_date(t, value, value == e);
-		if (text)
-			return text;
+	return failure_of(time, cell, false);
+}
+
+/* Computes the failure, which is stolen and may be NULL. Returns its literal as a new string, or NULL. */
+static char *failed_literal(struct typed *t, json_t *failure)
+{
+	_cleanup_json_ json_t *owned = failure;
+	if (!owned || !t->catalog->compute || t->computed == COMPUTED_MAX || t->has_invalid_operand)
+		return NULL;
+	t->computed++;
+	return t->catalog->compute(t->catalog->files_arg, owned);
+}
+
+/* Returns the literal on which one of the definitions fails as a new string, or NULL. e is the compared expression itself, or NULL. All
+ * constants share one computation, so that the limit does not end the search within a list of periods. */
+static char *unparsed_date(struct typed *t, const json_t *e, const json_t *definitions)
+{
+	_cleanup_json_ json_t *failures = json_array();
+	DATA_EACH(value, definitions) {
+		char *literal =
+			failed_literal(t, bind_typed_search_packed(t, value, failure_of_template));
+		if (literal)
+			return literal;
+		if (is_computable(t, value))
+			(void)json_array_append_new(failures, failure_of(value, NULL, value == e));
 	}
+	if (!json_array_size(failures))
+		return NULL;
+	json_t *all = ast_new_function("list_value", json_incref(failures));
+	return failed_literal(t, ast_new_call1("list_min", all));
+}
+
+/* Returns the literal of an invalid date among the values of e, which is a time or a string, as a new string; else NULL. */
+static char *invalid_date(struct typed *t, json_t *e, bool is_text)
+{
+	_cleanup_json_ json_t *values = json_pack("[O]", e);
+	if (is_text || may_have_invalid_time(t))
+		add_all_definitions(t, values);
+	if (!is_text)
+		return unparsed_date(t, e, values);
+	DATA_EACH(value, values)
+		if (ast_invalid_date(value))
+			return xstrdup(ast_invalid_date(value));
 	return NULL;
 }
 
@@ -219,11 +266,11 @@ static char *unconvertible(struct typed *t, json_t *e, struct types_type from, s
 	const char *text = plan_constant(e, "STRING");
 	int64_t number = 0;
 	const bool is_compared_date = types_is_time(to) && t->place == TYPED_COMPARED;
-	const char *invalid = is_compared_date && !text && (is_text || types_is_time(from))
-	                              ? invalid_date(t, e, is_text)
-	                              : NULL;
+	char *invalid = is_compared_date && !text && (is_text || types_is_time(from))
+	                        ? invalid_date(t, e, is_text)
+	                        : NULL;
 	if (invalid)
-		return xstrdup(invalid);
+		return invalid;
 	if (text)
 		return is_text && !text_converts(str_of(text), to) ? xstrdup(text) : NULL;
 	if (types_is_time(to) ? !is_text && !types_is_numeric(from)
@@ -243,6 +290,16 @@ static char *unconvertible(struct typed *t, json_t *e, struct types_type from, s
 void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to)
 {
 	autofree char *text = unconvertible(t, e, from, to);
+	if (text)
+		bind_typed_warn_value(t, text, to);
+}
+
+void bind_typed_warn_times(struct typed *t, json_t *items, struct types_type to)
+{
+	if (!types_is_time(to) || t->place != TYPED_COMPARED || !may_have_invalid_time(t))
+		return;
+	add_all_definitions(t, items);
+	autofree char *text = unparsed_date(t, NULL, items);
 	if (text)
 		bind_typed_warn_value(t, text, to);
 }
