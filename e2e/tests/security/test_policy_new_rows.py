@@ -129,9 +129,9 @@ def test_uncommitted_rows_cannot_take_a_protected_name(engine, form):
     assert t.rows() == ((4, "DE"),)
 
 
-@pytest.mark.parametrize("form", ["RENAME", "SWAP WITH"])
-def test_a_write_during_the_check_cannot_take_a_protected_name(engine, form):
-    t = Table(engine)
+@pytest.mark.parametrize(("db", "form"), [("d", "RENAME"), ("d", "SWAP WITH"), ("lake.d", "RENAME")])
+def test_a_write_during_the_check_cannot_take_a_protected_name(engine, db, form):
+    t = Table(engine, db=db)
     if form == "RENAME":
         t.write("DROP TABLE {t}")
     t.write("CREATE TABLE {t}_new AS SELECT 3 id, 'DE' entity")
@@ -141,7 +141,7 @@ def test_a_write_during_the_check_cannot_take_a_protected_name(engine, form):
 
     def states():
         return [row["State"] for row in engine.rows("SHOW RUNNING QUERIES") if row["ResourceGroupId"] == t.short]
-    with engine.connect(autocommit=False) as writer, engine.connect(user="mia") as holder, ThreadPoolExecutor(2) as pool:
+    with engine.connect(autocommit=db != "d") as writer, engine.connect(user="mia") as holder, ThreadPoolExecutor(2) as pool:
         pool.submit(holder.query, "SELECT sleep(600) FROM d.rights WHERE entity = 'DE'")
         try:
             engine.wait("the group is full", lambda: "RUNNING" in states())
@@ -153,7 +153,7 @@ def test_a_write_during_the_check_cannot_take_a_protected_name(engine, form):
         altered.exception()
         writer.commit()
     engine.sql(f"DROP RESOURCE GROUP {t.short}")
-    with pytest.raises(pymysql.MySQLError, match=r"1213.*writes it"):
+    with pytest.raises(pymysql.MySQLError, match=r"1213.*(writes|changed) it"):
         altered.result()
     t.refuses(alter, why="cannot move these rows")
 

@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "engine/catalog/lake/iceberg_conflict.h"
 #include "engine/catalog/lake/iceberg_evolve.h"
 #include "engine/catalog/lake/iceberg_types.h"
 #include "engine/catalog/lake/lake_priv.h"
@@ -337,7 +338,7 @@ static int resolve_doubt(const struct lake_table *t, const char *to)
 	               failure.msg);
 }
 
-int lake_rename(struct lake_table *t, const char *to)
+int lake_rename(struct lake_table *t, const char *to, bool only_unchanged)
 {
 	int rc = lake_reserve_location(t);
 	if (rc < 0)
@@ -345,7 +346,10 @@ int lake_rename(struct lake_table *t, const char *to)
 	for (unsigned attempt = 0;; attempt++) {
 		_cleanup_json_ json_t *table = NULL;
 		rc = lake_reload(t, &table);
-		if (rc < 0)
+		if (rc == 0 && only_unchanged &&
+		    !data_is(table, "metadata_location", data_text(t->is, "metadata_location")))
+			rc = lake_conflict(t, "changed it while its rows were checked");
+		if (rc != 0)
 			break;
 		rc = t->m->kind->rename(t->m, table, to);
 		if (rc == -ECANCELED ||

@@ -12,7 +12,8 @@ int lake_alter(struct lake_table *t, const json_t *steps, const json_t *pinned);
 
 /* Checks the preconditions of lake_rename(). Fails with -EEXIST if the name is in use. */
 int lake_check_rename(struct lake_table *t, const char *to);
-int lake_rename(struct lake_table *t, const char *to);
+/* With `only_unchanged`, it returns LAKE_CONFLICT if the table has had a commit since it was opened. */
+int lake_rename(struct lake_table *t, const char *to, bool only_unchanged);
 
 /* iceberg_append.c: commits a snapshot without files. */
 int lake_truncate(struct lake_table *t);

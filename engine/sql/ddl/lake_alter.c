@@ -196,12 +196,13 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 	if (sql_external_result(x, rc < 0 ? rc : check_no_twin(s, x, name)) < 0)
 		return err->code;
 	const bool moves = strcasecmp(x->name, name) != 0;
-	if (sql_new_name_check_external(s, x, name, err) < 0 ||
+	bool checked = false;
+	if (sql_new_name_check_external(s, x, name, &checked, err) < 0 ||
 	    sql_external_record_identity(x, err) < 0 ||
 	    sql_policies_pin_external(s, x->db, x->name, x->table, pinned, err) < 0 ||
 	    (moves && sql_policies_copy_external(s, x->db, x->name, name, err) < 0))
 		return err->code;
-	rc = sql_external_result(x, lake_rename(x->table, to->stored_name));
+	rc = sql_external_commit_result(x, lake_rename(x->table, to->stored_name, checked));
 	announce(s, x->db, name);
 	if (rc < 0 && rc != -ETIMEDOUT && moves)
 		(void)sql_policies_external_vacated(s, x->db, name, &(struct err)ERR_INIT);

@@ -118,7 +118,7 @@ static json_t *attachments_of(struct meta *m, const char *db, const char *name, 
 }
 
 int sql_new_name_check_external(struct sql_session *s, const struct sql_external *x,
-                                const char *name, struct err *err)
+                                const char *name, bool *ret_checked, struct err *err)
 {
 	struct meta *m = s->server->meta;
 	const struct sql_query_context cx = sql_policy_context(s);
@@ -130,6 +130,7 @@ int sql_new_name_check_external(struct sql_session *s, const struct sql_external
 		return err->code;
 	if (!gained)
 		return 0;
+	*ret_checked = true;
 	return sql_policy_external_restrictions(&cx, x, &restrictions, err) < 0
 	               ? err->code
 	               : check_rows(&(struct change){ &cx, x->db, x->name, NULL, name }, gained,

@@ -9,5 +9,6 @@
  * write during the check fails the command. */
 int sql_new_name_check(struct sql_session *s, const char *db, const char *table, const char *name,
                        json_t *payload, struct err *err);
+/* Sets *ret_checked if it reads the rows. The table must then be renamed only if it has not changed. */
 int sql_new_name_check_external(struct sql_session *s, const struct sql_external *x,
-                                const char *name, struct err *err);
+                                const char *name, bool *ret_checked, struct err *err);
