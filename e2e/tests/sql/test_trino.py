@@ -211,6 +211,16 @@ def test_untranslated_operations_fail_only_where_they_can_differ(engine, express
         assert engine.sql(query, **TRINO) == ((value,),)
 
 
+@pytest.mark.parametrize("translation", [
+    "regexp_matches(s, p)", "CAST(duck_regexp_extract_all(s, p, 0)[1] AS VARCHAR)", "regexp_replace(s, p, trino_replacement('x'), 'g')",
+    "if(char_length(s) = 0, -1, regexp_position(s, p))", "split(duck_regexp_replace(s, p, duck_chr(1114111), 'g'), duck_chr(1114111))"])
+def test_an_untranslated_pattern_in_a_view_of_0_4_7_is_checked(engine, translation):
+    engine.sql(f"CREATE OR REPLACE VIEW d.earlier AS SELECT k, trino_like({translation}, 'regexp') AS x "
+               r"FROM (VALUES (1, 'a1', '1$'), (2, 'a1\n', '1$')) t(k, s, p)")
+    with pytest.raises(pymysql.MySQLError, match="as Trino does"):
+        engine.sql("SELECT x FROM d.earlier")
+
+
 @pytest.mark.parametrize("dialect", [TRINO, ATHENA], ids=["trino", "athena"])
 def test_rules_of_ordinary_operators_hold_in_tables_and_views_but_not_in_starrocks(engine, dialect):
     engine.sql("DROP VIEW IF EXISTS d.ruled_view")

@@ -11,6 +11,7 @@
 #include "engine/parser/translate/cast_type.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/translate/raising.h"
+#include "engine/parser/translate/untranslated_regexp.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
@@ -28,6 +29,8 @@ struct allow {
 	int takers; /* functions around that take one of items: x -> … */
 	const struct sql_allow_context *cx;
 	int intervals; /* around this expression; the parser has added their casts */
+	const json_t
+		*regexp; /* The call around or below this expression that needs Trino's check. */
 	struct err *err;
 };
 
@@ -351,6 +354,22 @@ static int allow_children(struct allow *a, const json_t *e)
 	               n > m ? n : m, SQL_ITEMS_MAX);
 }
 
+static int allow_operands(struct allow *a, json_t *e, const struct plan_function *f, bool taker)
+{
+	const bool interval = f && plan_defined(f)->result.type.kind == TYPES_INTERVAL;
+	const json_t *outer = a->regexp, *marked = sql_untranslated_regexp(e);
+	a->takers += taker;
+	a->intervals += interval;
+	a->regexp = marked ? marked : outer;
+	const int rc = allow_kind(a, e, expressions, ARRAY_LEN(expressions), ast_class(e));
+	a->takers -= taker;
+	a->intervals -= interval;
+	a->regexp = outer;
+	if (rc == 0 && e == outer)
+		sql_check_untranslated_regexp(e);
+	return rc;
+}
+
 static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 {
 	const char *class_ = ast_class(e), *type = ast_type(e);
@@ -364,13 +383,8 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 	bool taker = f && (f->rewrite == PLAN_RW_LAMBDA || f->flags & PLAN_FN_ITEMS);
 	if (ast_is(e, "LAMBDA") && a->takers == 0)
 		return refuse(a, "a function of items", "outside of array_map() and its like");
-	bool interval = f && plan_defined(f)->result.type.kind == TYPES_INTERVAL;
-	a->takers += taker;
-	a->intervals += interval;
 	if (rc == 0)
-		rc = allow_kind(a, e, expressions, ARRAY_LEN(expressions), class_);
-	a->takers -= taker;
-	a->intervals -= interval;
+		rc = allow_operands(a, e, f, taker);
 	if (rc < 0)
 		return rc;
 	bool known = window && str_starts(str_of(type), "WINDOW_");

@@ -1,4 +1,5 @@
-/* The functions of regular expressions. A pattern that cannot be rewritten for RE2 runs as it is, and fails where its result could differ. */
+/* The functions of regular expressions. A pattern that cannot be rewritten for RE2 runs as it is, with a mark for which
+ * translate/untranslated_regexp.c adds a check. */
 #include <ctype.h>
 
 #include "engine/parser/trino/pattern.h"
@@ -186,68 +187,6 @@ static const char *exactly(struct trino *p, const struct trino_call *c)
 	               : restore_newlines(p, e);
 }
 
-/* == untranslated patterns =================================================================================== */
-#define UP_TO_CLASS_MEMBER "(?s)^(\\\\.|[^\\\\])*\\[\\^?\\]?(\\\\.|\\[:\\^?[a-z]+:\\]|[^\\]\\\\])*"
-
-static const char *matches(struct trino *p, const char *e, const char *pattern)
-{
-	return trino_text(p, "regexp_matches(%s, %s)", e, quoted(p, pattern));
-}
-
-/* Returns a condition that is true if RE2 could give another result than Joni for the call. */
-static const char *may_differ(struct trino *p, const struct trino_call *c, const char *const *args)
-{
-	static const struct {
-		const char *pattern, *subject;
-	} differences[] = {
-		/* These are nested classes, intersections, ranges from a class, and two classes with other members. */
-		{ UP_TO_CLASS_MEMBER "(\\[[^:]|&&|\\\\[dsw]-[^\\]]|\\[:\\^?punct)", "" },
-		{ "(?s)\\(\\?[a-z]*i.*\\[:\\^?(upp|low)er", "" },
-		{ "\\$|\\(\\?[a-z]*m", "\\n\\z" },
-		{ "\\\\[sS]", "\\v" },
-		{ "\\\\[bB]|\\[:", "[^\\x00-\\x7F]" },
-	};
-	TRINO_LIST(any);
-	for (size_t i = 0; i < ARRAY_LEN(differences); i++)
-		(void)buf_addf(&any, "%s(%s AND %s)", i ? " OR " : "",
-		               matches(p, args[1], differences[i].pattern),
-		               matches(p, args[0], differences[i].subject));
-	const bool replaces = trino_is_called(c, "REGEXP_REPLACE") && c->n == 3;
-	if (replaces)
-		(void)buf_addf(&any, " OR %s", matches(p, args[2], "\\$([0-9][0-9]|\\{)"));
-	/* RE2 skips an empty match directly after another, so it would replace fewer matches than there are. */
-	if (replaces || trino_is_called(c, "REGEXP_SPLIT"))
-		(void)buf_addf(
-			&any,
-			" OR (%3$s <> '' AND cardinality(duck_regexp_extract_all(%1$s, %2$s)) <> "
-			"length(duck_regexp_replace(%1$s, %2$s, '\\\\0x', 'g')) - length(%1$s))",
-			args[0], args[1], replaces ? args[2] : SEPARATOR);
-	return trino_text(p, "%s", buf_cstr(&any));
-}
-
-/* The subject gets the check. Each operand is written only once more, so nested calls do not grow exponentially. */
-static const char *checked(struct trino *p, const struct trino_call *c)
-{
-	const bool replaces = trino_is_called(c, "REGEXP_REPLACE") && c->n == 3;
-	const char *const operands[] = { "_x[1]", unquoted(p, c->args[1]) ? c->args[1] : "_x[2]",
-		                         "_x[3]" };
-	const char *args[ARGS_MAX];
-	for (size_t i = 0; i < c->n; i++)
-		args[i] = c->args[i];
-	args[0] = trino_text(
-		p,
-		"CAST(duck_list_transform([[CAST(%s AS VARCHAR), %s, %s]], _x -> (CASE WHEN %s "
-		"THEN "
-		"duck_error(concat('Cannot evaluate the regular expression /', %s, '/ as Trino "
-		"does for a value; write it as a literal, without word boundaries, class "
-		"operations or optional matches')) ELSE _x[1] END))[1] AS VARCHAR)",
-		c->args[0], c->args[1], replaces ? c->args[2] : "''", may_differ(p, c, operands),
-		operands[1]);
-	struct trino_call call = *c;
-	call.args = args;
-	return trino_listed_function(p, &call);
-}
-
 const char *trino_regexp(struct trino *p, const struct trino_call *c)
 {
 	/* With more arguments, they are StarRocks' functions. */
@@ -259,5 +198,5 @@ const char *trino_regexp(struct trino *p, const struct trino_call *c)
 	if (c->n < 2 || c->n > most)
 		return NULL;
 	const char *e = exactly(p, c);
-	return e ? e : trino_text(p, TRINO_DIFFERS("%s", "regexp"), checked(p, c));
+	return e ? e : trino_text(p, TRINO_DIFFERS("%s", "regexp"), trino_listed_function(p, c));
 }
