@@ -6,6 +6,7 @@ import zoneinfo
 
 import duckdb
 import pyarrow as pa
+import pymysql
 import pytest
 from lake_fixture import Lake
 from pyiceberg.transforms import DayTransform
@@ -139,6 +140,7 @@ def test_epochs_and_offsets_do_not_depend_on_the_sessions_zone(lake, zone):
 @pytest.mark.parametrize("query", [
     "SELECT unix_timestamp(time_slice(t, INTERVAL 30 MINUTE)), count(*) FROM a GROUP BY time_slice(t, INTERVAL 30 MINUTE)",
     "SELECT unix_timestamp(time_slice(t, INTERVAL 1 HOUR)), unix_timestamp(time_slice(t, INTERVAL 45 SECOND)) FROM a",
+    "SELECT unix_timestamp(time_slice(t, INTERVAL 30 MINUTE, CEIL)), count(*) FROM a GROUP BY time_slice(t, INTERVAL 30 MINUTE, CEIL)",
     "SELECT unix_timestamp(percentile_disc(t, 0.3)), unix_timestamp(percentile_cont(t, 0.3)) FROM a",
     "SELECT k FROM a WHERE t >= from_unixtime(1762063800)",
     "SELECT k FROM a WHERE t BETWEEN to_datetime(1762062600) AND from_unixtime(1762063800)",
@@ -258,3 +260,54 @@ def test_a_sessions_zone_does_not_move_a_policy(lake, zone):
     masked = datetime.datetime(2025, 1, 1, tzinfo=datetime.UTC)
     assert lake.sql(f"SELECT k, unix_timestamp(t) FROM glue.d.{name} ORDER BY k", **session) == tuple(
         (k, time.timestamp()) for k, time in enumerate([masked, *map(at, TIMES[1:5])]))
+
+
+ISO = "from_iso8601_timestamp('2025-11-02T{}:00Z')"
+TEXTS = "(VALUES " + ", ".join(f"({k}, '2025-11-02T{time}:00Z')" for k, time in enumerate(TIMES[:-1])) + ") v (k, x)"
+LISTED = [f"({k}, {ISO.format(time)})" for k, time in enumerate(TIMES[:-1])]
+
+
+@pytest.mark.parametrize(("dialect", "statement"), [
+    ("trino", f"INSERT INTO # (k, t) SELECT k, from_iso8601_timestamp(x) FROM {TEXTS}"),
+    ("trino", f"INSERT INTO # (k, t) WITH c AS (SELECT k, parse_datetime(x, 'yyyy-MM-dd''T''HH:mm:ssZ') t FROM {TEXTS}) SELECT * FROM c"),
+    ("trino", f"INSERT INTO # (k, t) VALUES {', '.join(LISTED[1:])}, (0, TIMESTAMP '2025-11-02 00:50:00')"),
+    ("trino", f"INSERT INTO # (k, t) VALUES {', '.join(LISTED * 3)}"),
+    ("trino", f"MERGE INTO # p USING {TEXTS} ON p.k = v.k WHEN NOT MATCHED THEN INSERT (k, t) VALUES (v.k, from_iso8601_timestamp(x))"),
+    ("trino", "INSERT INTO # (k, t) SELECT k, from_unixtime(to_unixtime(t)) FROM a WHERE k < 7"),
+    ("starrocks", "INSERT INTO # (k, t) SELECT k, from_unixtime(unix_timestamp(t)) FROM a WHERE k < 7"),
+    ("starrocks", f"INSERT INTO # (k, t) SELECT k, if(k < 9, convert_tz(left(x, 19), 'UTC', @@time_zone), NULL) FROM {TEXTS}")],
+    ids=range(8))
+def test_a_converted_time_is_written_as_its_instant(lake, request, dialect, statement):
+    name = f"converted{request.node.callspec.id}"
+    create(lake, name, [])
+    lake.sql(statement.replace("#", name), database="glue.d", init_command=f"SET time_zone = '{ZONE}', sql_dialect = '{dialect}'")
+    assert {(row["k"], row["t"]) for row in stored(lake, name)} == set(enumerate(map(at, TIMES[:-1])))
+
+
+@pytest.fixture(name="arrays", scope="module")
+def table_with_arrays(lake):
+    schema = pa.schema({"k": pa.int64(), "l": pa.list_(INSTANT), "m": pa.map_(pa.string(), INSTANT)})
+    rows = [{"k": k, "l": list(map(at, times)), "m": {"x": at(times[0])}}
+            for k, times in enumerate([["06:10", "05:50", "05:10"], ["05:10", "05:50", "05:10"]])]
+    lake.judges["glue"].create_table("d.arrays", schema).append(pa.Table.from_pylist(rows, schema))
+
+
+@pytest.mark.usefixtures("arrays")
+@pytest.mark.parametrize(("dialect", "query"), [
+    ("starrocks", "SELECT k, unix_timestamp(l[1]), unix_timestamp(element_at(m, 'x')), l[1] > l[2] FROM arrays"),
+    ("starrocks", "SELECT k, unix_timestamp(array_max(l)), array_length(array_distinct(l)), minute(array_sort(l)[3]) FROM arrays"),
+    ("starrocks", "SELECT r.k, a.k, array_position(l, t) FROM arrays r JOIN a ON array_contains(l, t)"),
+    ("starrocks", "SELECT x.k, y.k FROM arrays x JOIN arrays y ON x.l = y.l"),
+    ("starrocks", "SELECT unix_timestamp(e), count(*) FROM arrays, unnest(l) u (e) GROUP BY e"),
+    ("starrocks", "SELECT c.k, a.k FROM (SELECT DISTINCT k, e FROM arrays LEFT JOIN unnest(l) u (e) ON true) c JOIN a ON e = t"),
+    ("trino", "SELECT k, to_unixtime(l[1]), to_unixtime(e) FROM arrays CROSS JOIN UNNEST(l) AS u (e)")], ids=range(7))
+def test_the_elements_of_an_array_are_instants(lake, dialect, query):
+    def rows(zone):
+        return collections.Counter(lake.sql(query, database="glue.d", init_command=f"SET time_zone = '{zone}', sql_dialect = '{dialect}'"))
+    assert rows(ZONE) == rows("UTC")
+
+
+def test_a_text_that_does_not_parse_names_its_column(lake):
+    with pytest.raises(pymysql.MySQLError, match="for column t:"):
+        lake.sql("INSERT INTO glue.d.a (k, t) SELECT 1, from_iso8601_timestamp('soon')",
+                 init_command=f"SET time_zone = '{ZONE}', sql_dialect = 'trino'")

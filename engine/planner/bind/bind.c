@@ -581,7 +581,7 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		return rc;
 	ast_canonical(node);
 	(void)ast_walk(node, order_nulls, NULL, NULL);
-	bind_instants(&b, copies, described);
+	bind_instants(&b, copies, described, targets);
 	rc = bind_checked_types(&b, targets);
 	if (rc < 0)
 		return rc;

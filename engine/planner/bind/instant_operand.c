@@ -122,6 +122,27 @@ static json_t *utc_of_parsed(const struct instants *in, const json_t *e)
 	                    parsed_in(in, e, "UTC"));
 }
 
+static bool converts_to_session(const struct instants *in, const json_t *e)
+{
+	return bind_is_one_of(bind_callee(e), "roost_convert_tz") && !in->east &&
+	       str_caseeqs(text_of(ast_argument(e, 2)), in->zone);
+}
+
+bool bind_instant_is_converted(const struct instants *in, const json_t *e)
+{
+	return unix_time_of(in, e) || converts_to_session(in, e) ||
+	       parser_of(in, (json_t *)(uintptr_t)e, &(size_t){ 0 });
+}
+
+json_t *bind_instant_utc_of_converted(const struct instants *in, const json_t *e)
+{
+	if (!unix_time_of(in, e) && !converts_to_session(in, e))
+		return utc_of_parsed(in, e);
+	json_t *call = ast_alias(json_deep_copy(e), "");
+	plan_become(ast_argument(call, unix_time_of(in, e) ? 0 : 2), ast_new_string("UTC"));
+	return ast_new_cast(call, "TIMESTAMP");
+}
+
 /* Reads a string such as '2026-01-31T23:00:00Z', from_unixtime() of a literal, or convert_tz() of a literal to the session's zone, as
  * in Trino's translation. */
 static bool utc_of_constant(const struct instants *in, const json_t *e, int64_t *ret)
@@ -135,10 +156,7 @@ static bool utc_of_constant(const struct instants *in, const json_t *e, int64_t 
 	if (unix_time_of(in, e))
 		return ast_int(unix_time_of(in, e), ret) && *ret >= 0 &&
 		       !__builtin_mul_overflow(*ret, second_us, ret);
-	if (!bind_is_one_of(bind_callee(e), "roost_convert_tz") || in->east ||
-	    !str_caseeqs(text_of(ast_argument(e, 2)), in->zone))
-		return false;
-	return data_zone_find(text_of(ast_argument(e, 1)), &from) &&
+	return converts_to_session(in, e) && data_zone_find(text_of(ast_argument(e, 1)), &from) &&
 	       types_time_of(text_of(without_casts(ast_argument(e, 0))), ret) &&
 	       data_zone_convert(&from, &(struct data_zone){ 0 }, ret);
 }
@@ -157,14 +175,8 @@ static void convert_constant(const struct instants *in, json_t *e)
 	struct data_zone zone;
 	int64_t utc = 0;
 	/* A computed constant stays a local time, because a comparison in UTC would not prune. */
-	if (unix_time_of(in, e) && plan_has_column(unix_time_of(in, e))) {
-		json_t *call = ast_alias(json_deep_copy(e), "");
-		plan_become(ast_argument(call, 0), ast_new_string("UTC"));
-		plan_become(e, bind_instant_from_utc(in, call));
-		return;
-	}
-	if (parser_of(in, e, &(size_t){ 0 }) && plan_has_column(e)) {
-		plan_become(e, bind_instant_from_utc(in, utc_of_parsed(in, e)));
+	if ((unix_time_of(in, e) || parser_of(in, e, &(size_t){ 0 })) && plan_has_column(e)) {
+		plan_become(e, bind_instant_from_utc(in, bind_instant_utc_of_converted(in, e)));
 		return;
 	}
 	/* The first and the last day of DATETIME stand for "always", and must stay in its range. */
@@ -187,6 +199,45 @@ void bind_instant_convert_constants(const struct instants *in, const json_t *ope
 }
 
 /* == calls =================================================================================================== */
+void bind_set_argument(json_t *call, size_t i, json_t *value)
+{
+	json_object_set_new(json_array_get(json_object_get(call, "arguments"), i), "expression",
+	                    value);
+}
+
+void bind_instant_argument_to_utc(struct instants *in, json_t *call, size_t i)
+{
+	bind_set_argument(call, i, bind_instant_utc(in, ast_argument(call, i)));
+}
+
+void bind_instant_localize(const struct instants *in, json_t *e)
+{
+	plan_become(e, bind_instant_from_utc(in, ast_alias(json_copy(e), "")));
+}
+
+void bind_instant_localize_elements(const struct instants *in, json_t *e)
+{
+	json_t *local =
+		ast_new_lambda("__utc", bind_instant_from_utc(in, ast_new_parameter("__utc")));
+	plan_become(e, ast_new_call2("list_transform", ast_alias(json_copy(e), ""), local));
+}
+
+bool bind_instant_end_of_slice(struct instants *in, json_t *call)
+{
+	if (!data_is(call, "function_name", "roost_slice") ||
+	    !str_eqs(text_of(ast_argument(call, 3)), "ceil"))
+		return false;
+	_cleanup_json_ json_t *start = json_deep_copy(call);
+	bind_set_argument(start, 3, ast_new_string("floor"));
+	if (!bind_is_instant(bind_instant_of(in, start)))
+		return false;
+	autofree char *constructor = xasprintf("to_%s", text_of(ast_argument(call, 2)).p);
+	json_t *length = ast_new_call1(constructor, ast_arg(call, 1));
+	plan_become(call, bind_instant_from_utc(
+				  in, ast_new_operator("+", bind_instant_utc(in, start), length)));
+	return true;
+}
+
 /* Trino's date_add() multiplies the interval concat('1 ', unit).
  * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 bool bind_instant_is_fixed_interval(const json_t *e)

@@ -10,6 +10,20 @@ const char *bind_callee(const json_t *call);
 bool bind_instant_is_repeated(const struct instants *in, json_t *e);
 /* If one of the compared operands is an instant, each constant with a zone of its own becomes the same instant in the session's zone. */
 void bind_instant_convert_constants(const struct instants *in, const json_t *operands);
+/* Returns whether e converts a Unix time, a time of another zone or a text with a zone to the session's zone. */
+bool bind_instant_is_converted(const struct instants *in, const json_t *e);
+/* Returns a new expression that converts it to UTC instead. */
+json_t *bind_instant_utc_of_converted(const struct instants *in, const json_t *e);
+
+/* The binder shares some nodes, so an operand is replaced in its parent. Only an equivalent expression replaces a node itself. */
+void bind_set_argument(json_t *call, size_t i, json_t *value /* stolen */);
+void bind_instant_argument_to_utc(struct instants *in, json_t *call, size_t i);
+/* The expression, whose operands are now in UTC, becomes an instant again, or an array of local times. */
+void bind_instant_localize(const struct instants *in, json_t *e);
+void bind_instant_localize_elements(const struct instants *in, json_t *e);
+
+/* If the call is the end of a time_slice() whose start is an instant, it becomes that start plus the length, and this returns true. */
+bool bind_instant_end_of_slice(struct instants *in, json_t *call);
 
 /* Returns whether e is an interval of hours or smaller units. */
 bool bind_instant_is_fixed_interval(const json_t *e);

@@ -4,7 +4,9 @@
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/packed.h"
 #include "engine/parser/functions/definition.h"
+#include "engine/planner/bind/instant_operand.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/query/choices.h"
 #include "engine/planner/query/copies.h"
@@ -13,7 +15,7 @@
 /* NOLINTBEGIN(misc-no-recursion): AST_DEPTH_MAX */
 
 struct column {
-	struct instant_value value;
+	struct instant_value value, written; /* The second applies under `is_written`. */
 	size_t utc; /* The position of its UTC form, or 0 until that is needed. */
 };
 
@@ -54,8 +56,15 @@ json_t *bind_instant_parts(const json_t *node)
 	return parts;
 }
 
+static bool is_values(const json_t *node)
+{
+	return data_is(node, "type", "EXPRESSION_LIST");
+}
+
 size_t bind_instant_width(const json_t *node)
 {
+	if (is_values(node))
+		return json_array_size(data_get(node, "values.0"));
 	_cleanup_json_ json_t *parts = bind_instant_parts(node);
 	return json_array_size(parts) ? bind_instant_width(json_array_get(parts, 0))
 	                              : json_array_size(json_object_get(node, "select_list"));
@@ -73,24 +82,46 @@ bool bind_instant_is_distinct(const json_t *node)
 	return false;
 }
 
+/* The result shares the relations of `in`. */
+static struct instants as_written(const struct instants *in, bool is_written)
+{
+	struct instants same = *in;
+	same.is_written = is_written;
+	return same;
+}
+
+/* A converted time is grouped and deduplicated as a local time, so its instant ends there. */
+static bool has_keys(const json_t *node)
+{
+	return bind_instant_is_distinct(node) || data_get(node, "group_expressions.0");
+}
+
+static const char *column_prefix(const struct relation *r)
+{
+	return is_values(r->node) ? "col" : "c";
+}
+
 void bind_instant_add_relation(struct instants *in, const char *name, json_t *node, json_t *names)
 {
 	struct relation *r = xcalloc(1, sizeof(*r));
 	*r = (struct relation){ .node = node, .names = names };
+	const struct instants written = as_written(in, true);
 	for (size_t i = 0, n = bind_instant_width(node); i < n; i++)
 		vec_push(&r->columns,
-		         ((struct column){ .value = bind_instant_of_column(in, node, i) }));
+		         ((struct column){ .value = bind_instant_of_column(in, node, i),
+		                           .written = bind_instant_of_column(&written, node, i) }));
 	map_put(in->relations, name, r);
 }
 
-/* Returns NULL for a column of a scan, of VALUES or of a table function. */
+/* Returns NULL for a column of a scan or of a table function. */
 static struct column *derived_column(const struct instants *in, const char *relation,
                                      const char *name, struct relation **ret_relation)
 {
 	const char *entry = json_string_value(json_object_get(in->aliases, relation));
 	struct relation *r = map_get(in->relations, entry ? entry : relation);
 	uint64_t at = 0;
-	if (!r || *name != 'c' || str_to_u64(str_of(name + 1), &at) < 0 || at >= r->columns.n)
+	if (!r || !str_starts(str_of(name), column_prefix(r)) ||
+	    str_to_u64(str_of(name + strlen(column_prefix(r))), &at) < 0 || at >= r->columns.n)
 		return NULL;
 	*ret_relation = r;
 	return &r->columns.v[at];
@@ -115,9 +146,11 @@ static struct instant_value of_column(const struct instants *in, const char *rel
 {
 	struct relation *r = NULL;
 	const struct column *c = derived_column(in, relation, name, &r);
-	const struct plan_scan *s = c ? NULL : plan_query_find(in->q, relation);
+	if (c)
+		return in->is_written ? c->written : c->value;
+	const struct plan_scan *s = plan_query_find(in->q, relation);
 	if (!s)
-		return c ? c->value : of_kind(INSTANT_NEVER);
+		return of_kind(INSTANT_NEVER);
 	const json_t *field = field_by_name(field_kids(s->table->lake), name);
 	if (plan_keeps_instants(s->table, field))
 		return of_field(field);
@@ -207,10 +240,13 @@ static const json_t *truncation_of(const json_t *e)
 	                                                                                   : NULL;
 }
 
-/* Returns operand i of s.name, or NULL for another expression. */
+/* Returns operand i of s.name or a[index], also in Trino's translation; or NULL for another expression. */
 static json_t *member_operand(const json_t *e, size_t i)
 {
-	if (data_is(e, "type", "STRUCT_EXTRACT"))
+	if (data_is(e, "function_name", "trino_if") &&
+	    data_is(ast_argument(e, 1), "literal.text", "subscript"))
+		e = ast_argument(e, 3);
+	if (bind_is_one_of(ast_type(e), "STRUCT_EXTRACT ARRAY_EXTRACT"))
 		return json_array_get(json_object_get(e, "children"), i);
 	return data_is(e, "function_name", "struct_extract") ? ast_argument(e, i) : NULL;
 }
@@ -219,9 +255,16 @@ static struct instant_value of_member(const struct instants *in, const json_t *e
 {
 	const struct instant_value outer = bind_instant_of(in, member_operand(e, 0));
 	const char *name = plan_constant(member_operand(e, 1), "STRING");
-	if (outer.kind != INSTANT_ALWAYS || !name || !data_is(outer.nested, "kind", "struct"))
+	const json_t *kids = field_kids(outer.nested), *first = json_array_get(kids, 0);
+	if (outer.kind != INSTANT_ALWAYS)
 		return of_kind(INSTANT_NEVER);
-	return of_field(field_by_name(field_kids(outer.nested), name));
+	if (data_is(outer.nested, "kind", "list"))
+		return of_field(first);
+	/* In the copy of a map, a key that is an instant has changed. */
+	if (data_is(outer.nested, "kind", "map") && !plan_has_instants(first))
+		return of_field(json_array_get(kids, 1));
+	return name && data_is(outer.nested, "kind", "struct") ? of_field(field_by_name(kids, name))
+	                                                       : of_kind(INSTANT_NEVER);
 }
 
 static bool is_from_utc(const struct instants *in, const json_t *e)
@@ -264,7 +307,7 @@ struct instant_value bind_instant_of(const struct instants *in, const json_t *e)
 	const char *relation = NULL, *name = NULL;
 	if (ast_column(e, &relation, &name))
 		return of_column(in, relation, name);
-	if (is_from_utc(in, e))
+	if (is_from_utc(in, e) || (in->is_written && bind_instant_is_converted(in, e)))
 		return of_kind(INSTANT_ALWAYS);
 	if (truncation_of(e) &&
 	    bind_is_instant(bind_instant_of(in, ast_argument(truncation_of(e), 1))))
@@ -283,8 +326,24 @@ struct instant_value bind_instant_of(const struct instants *in, const json_t *e)
 	return of_kind(is_time(e) || is_made_of_time(in, e) ? INSTANT_LOCAL : INSTANT_NEVER);
 }
 
+/* Only writes take instants from VALUES. */
+static struct instant_value of_values(const struct instants *in, const json_t *list, size_t i)
+{
+	DATA_EACH(row, in->is_written ? json_object_get(list, "values") : NULL)
+		if (json_array_get(row, i) &&
+		    bind_is_instant(bind_instant_of(in, json_array_get(row, i))))
+			return of_kind(INSTANT_PARTLY);
+	return of_kind(INSTANT_NEVER);
+}
+
 struct instant_value bind_instant_of_column(const struct instants *in, const json_t *node, size_t i)
 {
+	if (is_values(node))
+		return of_values(in, node, i);
+	if (in->is_written && has_keys(node)) {
+		const struct instants plain = as_written(in, false);
+		return bind_instant_of_column(&plain, node, i);
+	}
 	_cleanup_json_ json_t *parts = bind_instant_parts(node);
 	struct instant_value all = of_kind(INSTANT_LOCAL);
 	if (i >= bind_instant_width(node))
@@ -300,8 +359,7 @@ struct instant_value bind_instant_of_column(const struct instants *in, const jso
 			return of_kind(INSTANT_NEVER);
 	}
 	/* As a further key, its UTC form would separate equal values. */
-	const bool is_key = bind_instant_is_distinct(node) || data_get(node, "group_expressions.0");
-	return all.kind == INSTANT_PARTLY && is_key ? of_kind(INSTANT_NEVER) : all;
+	return all.kind == INSTANT_PARTLY && has_keys(node) ? of_kind(INSTANT_NEVER) : all;
 }
 
 /* == UTC ===================================================================================================== */
@@ -326,7 +384,7 @@ static json_t *utc_of_column(struct instants *in, const char *relation, const ch
 		c->utc = bind_instant_append_utc(in, r->node, (size_t)(c - r->columns.v));
 		(void)json_array_append_new(r->names, json_sprintf("c%zu", c->utc));
 	}
-	autofree char *column = xasprintf("c%zu", c->utc);
+	autofree char *column = xasprintf("%s%zu", column_prefix(r), c->utc);
 	return ast_new_column(relation, column);
 }
 
@@ -374,6 +432,8 @@ json_t *bind_instant_utc(struct instants *in, const json_t *e)
 		return utc_of_column(in, relation, name);
 	if (is_from_utc(in, e))
 		return copy_of(ast_argument(e, 0));
+	if (bind_instant_is_converted(in, e))
+		return bind_instant_utc_of_converted(in, e);
 	if (unconverted(e))
 		return bind_instant_utc(in, unconverted(e));
 	if (truncation_of(e))
@@ -398,7 +458,7 @@ json_t *bind_instant_add_recursion(struct instants *in, const char *name, json_t
 	for (size_t i = 0; i < r->columns.n; i++) {
 		autofree char *column = xasprintf("c%zu", i);
 		if (!bind_is_instant(r->columns.v[i].value)) {
-			r->columns.v[i].value = of_kind(INSTANT_NEVER);
+			r->columns.v[i].value = r->columns.v[i].written = of_kind(INSTANT_NEVER);
 			continue;
 		}
 		json_decref(utc_of_column(in, name, column));
@@ -407,11 +467,30 @@ json_t *bind_instant_add_recursion(struct instants *in, const char *name, json_t
 	return positions;
 }
 
+/* The new column of a packed list reads the same cells. */
+static void append_to_values(struct instants *in, const json_t *list, size_t i)
+{
+	json_t *packed = json_object_get(list, AST_PACKED);
+	(void)json_array_append(packed, json_array_get(packed, i));
+	DATA_EACH(row, json_object_get(list, "values")) {
+		const json_t *cell = json_array_get(row, i);
+		json_array_append_new(row, bind_is_instant(bind_instant_of(in, cell))
+		                                   ? bind_instant_utc(in, cell)
+		                                   : ast_new_null());
+	}
+}
+
 size_t bind_instant_append_utc(struct instants *in, json_t *node, size_t i)
 {
+	if (in->is_written && has_keys(node)) {
+		struct instants plain = as_written(in, false);
+		return bind_instant_append_utc(&plain, node, i);
+	}
 	_cleanup_json_ json_t *parts = bind_instant_parts(node);
 	json_t *items = json_object_get(node, "select_list");
 	const size_t at = bind_instant_width(node);
+	if (is_values(node))
+		append_to_values(in, node, i);
 	if (bind_instant_of_column(in, node, i).kind == INSTANT_NEVER)
 		i = SIZE_MAX;
 	DATA_EACH(part, parts)

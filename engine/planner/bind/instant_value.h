@@ -22,13 +22,15 @@ struct instants {
 	const char *zone;
 	/* In a zone with a fixed offset, local times stand for UTC, and are this many seconds ahead of it. */
 	int east;
+	/* In a value that is written to an instant, a time that was converted from another zone is an instant too. */
+	bool is_written;
 	struct map *relations; /* This map owns the derived tables and WITH entries, by name. */
 	json_t *aliases;       /* The name of the WITH entry that each alias stands for. */
 };
 void bind_instants_init(struct instants *in, struct plan_query *q, const char *zone);
 void bind_instants_release(struct instants *in);
 
-/* Records a derived table, or a WITH entry with its list of column names. Its query must have been rewritten. */
+/* Records a derived table, a VALUES list, or a WITH entry with its list of column names. Its query must have been rewritten. */
 void bind_instant_add_relation(struct instants *in, const char *name, json_t *node, json_t *names);
 /* Records a recursive WITH entry, whose first part decides which columns are instants. That part gets all their UTC forms at once. Returns a new
  * array of their positions. */

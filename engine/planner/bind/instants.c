@@ -5,6 +5,7 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/fitting.h"
+#include "engine/planner/bind/instant_array.h"
 #include "engine/planner/bind/instant_operand.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
@@ -18,27 +19,9 @@ struct rewriter {
 	struct bind *b;
 };
 
-/* The binder shares some nodes, so an operand is replaced in its parent. Only an equivalent expression replaces a node itself. */
-static void set_argument(json_t *call, size_t i, json_t *value)
-{
-	json_object_set_new(json_array_get(json_object_get(call, "arguments"), i), "expression",
-	                    value);
-}
-
 static bool is_instant(const struct rewriter *r, const json_t *e)
 {
 	return bind_is_instant(bind_instant_of(&r->in, e));
-}
-
-static void argument_to_utc(struct rewriter *r, json_t *call, size_t i)
-{
-	set_argument(call, i, bind_instant_utc(&r->in, ast_argument(call, i)));
-}
-
-/* The expression, whose operands are now in UTC, becomes an instant again. */
-static void localize(const struct rewriter *r, json_t *e)
-{
-	plan_become(e, bind_instant_from_utc(&r->in, ast_alias(json_copy(e), "")));
 }
 
 static bool is_row(const json_t *e)
@@ -56,7 +39,7 @@ static json_t *key_of(struct rewriter *r, json_t *e)
 	json_t *key = json_deep_copy(e),
 	       *row = is_row(key) ? key : data_get(key, "case_checks.0.then_expr");
 	for (size_t i = 0; i < ast_arg_count(row); i++)
-		set_argument(row, i, key_of(r, ast_argument(row, i)));
+		bind_set_argument(row, i, key_of(r, ast_argument(row, i)));
 	return key;
 }
 
@@ -77,6 +60,10 @@ static void use_keys_in_orders(struct rewriter *r, const json_t *orders)
 /* A literal of the repeated hour means its first occurrence, as it does in a write. */
 static bool meets_instant(const struct rewriter *r, json_t *a, json_t *b)
 {
+	const struct instant_value x = bind_instant_of(&r->in, a), y = bind_instant_of(&r->in, b);
+	if (x.nested && y.nested)
+		return x.kind == INSTANT_ALWAYS && y.kind == INSTANT_ALWAYS &&
+		       plan_has_same_instants(x.nested, y.nested);
 	return is_instant(r, a) ? is_instant(r, b) || bind_instant_is_repeated(&r->in, b)
 	                        : is_instant(r, b) && bind_instant_is_repeated(&r->in, a);
 }
@@ -89,8 +76,8 @@ static void compare(struct rewriter *r, json_t *e)
 	for (size_t i = 0; is_row(left) && is_row(right) && i < ast_arg_count(left); i++) {
 		if (!meets_instant(r, ast_argument(left, i), ast_argument(right, i)))
 			continue;
-		argument_to_utc(r, left, i);
-		argument_to_utc(r, right, i);
+		bind_instant_argument_to_utc(&r->in, left, i);
+		bind_instant_argument_to_utc(&r->in, right, i);
 	}
 	if (!meets_instant(r, left, right))
 		return;
@@ -193,8 +180,8 @@ static void compute_in_utc(struct rewriter *r, json_t *call)
 		return;
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		if (is_source(mask, i))
-			argument_to_utc(r, call, i);
-	localize(r, call);
+			bind_instant_argument_to_utc(&r->in, call, i);
+	bind_instant_localize(&r->in, call);
 }
 
 static bool measures_elapsed_time(const json_t *call)
@@ -211,8 +198,8 @@ static void read_in_utc(struct rewriter *r, json_t *call, size_t time, size_t zo
 	if (!is_instant(r, ast_argument(call, time)) ||
 	    !str_caseeqs(str_of(plan_constant(ast_argument(call, zone), "STRING")), r->in.zone))
 		return;
-	argument_to_utc(r, call, time);
-	set_argument(call, zone, ast_new_string("UTC"));
+	bind_instant_argument_to_utc(&r->in, call, time);
+	bind_set_argument(call, zone, ast_new_string("UTC"));
 }
 
 static bool collects_instants(const struct rewriter *r, const json_t *e)
@@ -226,11 +213,9 @@ static void collect_in_utc(struct rewriter *r, json_t *call)
 {
 	const bool is_list = collects_instants(r, call);
 	if (!is_list)
-		set_argument(call, 0, json_deep_copy(ast_argument(call, 0)));
-	argument_to_utc(r, is_list ? call : ast_argument(call, 0), 0);
-	json_t *local =
-		ast_new_lambda("__utc", bind_instant_from_utc(&r->in, ast_new_parameter("__utc")));
-	plan_become(call, ast_new_call2("list_transform", ast_alias(json_copy(call), ""), local));
+		bind_set_argument(call, 0, json_deep_copy(ast_argument(call, 0)));
+	bind_instant_argument_to_utc(&r->in, is_list ? call : ast_argument(call, 0), 0);
+	bind_instant_localize_elements(&r->in, call);
 }
 
 static void call(struct rewriter *r, json_t *e)
@@ -238,6 +223,8 @@ static void call(struct rewriter *r, json_t *e)
 	const char *name = bind_callee(e);
 	const size_t n = ast_arg_count(e);
 	const bool distinct = data_get_bool(e, "distinct", false);
+	if (bind_instant_array_call(&r->in, e) || bind_instant_end_of_slice(&r->in, e))
+		return;
 	use_keys(r, json_object_get(e, "partitions"));
 	use_keys_in_orders(r, json_object_get(e, "orders"));
 	const bool collects = distinct ? collects_instants(r, e)
@@ -249,14 +236,15 @@ static void call(struct rewriter *r, json_t *e)
 	}
 	if (n && (bind_is_one_of(name, "approx_count_distinct arg_max_null arg_min_null") ||
 	          (distinct && strcmp(name, "count") == 0)))
-		set_argument(e, n - 1, key_of(r, ast_argument(e, n - 1)));
+		bind_set_argument(e, n - 1, key_of(r, ast_argument(e, n - 1)));
 	if (collects) {
 		collect_in_utc(r, e);
 	} else if (n && bind_instant_is_epoch(e) && is_instant(r, ast_argument(e, n - 1))) {
 		json_t *east = ast_new_call1("to_seconds", ast_new_int(r->in.east));
-		set_argument(e, n - 1,
-		             ast_new_operator("-", bind_instant_utc(&r->in, ast_argument(e, n - 1)),
-		                              east));
+		bind_set_argument(e, n - 1,
+		                  ast_new_operator("-",
+		                                   bind_instant_utc(&r->in, ast_argument(e, n - 1)),
+		                                   east));
 	} else if (n == 2 && strcmp(name, "unix_timestamp") == 0) {
 		read_in_utc(r, e, 1, 0);
 	} else if (n == 3 && bind_is_one_of(name, "roost_convert_tz " PLAN_SHIFT_ZONE)) {
@@ -264,8 +252,8 @@ static void call(struct rewriter *r, json_t *e)
 	} else if (n < 2 || !measures_elapsed_time(e)) {
 		compute_in_utc(r, e);
 	} else if (is_instant(r, ast_argument(e, n - 2)) && is_instant(r, ast_argument(e, n - 1))) {
-		argument_to_utc(r, e, n - 2);
-		argument_to_utc(r, e, n - 1);
+		bind_instant_argument_to_utc(&r->in, e, n - 2);
+		bind_instant_argument_to_utc(&r->in, e, n - 1);
 	}
 }
 
@@ -318,9 +306,9 @@ static void subquery(struct rewriter *r, json_t *e)
 			continue;
 		column_to_utc(r, node, i);
 		if (tuple)
-			argument_to_utc(r, left, i);
+			bind_instant_argument_to_utc(&r->in, left, i);
 		else if (scalar)
-			localize(r, e);
+			bind_instant_localize(&r->in, e);
 		else
 			json_object_set_new(e, "child", bind_instant_utc(&r->in, left));
 	}
@@ -366,6 +354,9 @@ static void from(struct rewriter *r, json_t *ref)
 		                json_object_get(ref, "table_name"));
 	} else {
 		visit(r, ref);
+		bind_instant_unnest(&r->in, ref);
+		if (data_is(ref, "type", "EXPRESSION_LIST"))
+			bind_instant_add_relation(&r->in, ast_str(ref, "alias"), ref, NULL);
 	}
 }
 
@@ -513,19 +504,21 @@ static size_t source_of(const struct rewriter *r, const json_t *copy)
 	               : SIZE_MAX;
 }
 
-static void add_copies(struct rewriter *r, const json_t *copies)
+/* An error in a copy names the column that it copies. */
+static void add_copies(struct rewriter *r, const json_t *copies, json_t *targets)
 {
 	struct plan_query *q = r->in.q;
 	DATA_EACH(copy, copies) {
 		const size_t source = source_of(r, copy);
 		json_t *items = json_object_get(q->node, "select_list");
+		const size_t to = (size_t)data_get_int(copy, "to", (int64_t)q->n_names);
+		(void)json_array_set(targets, to, json_array_get(targets, source));
 		if (json_object_get(copy, "name")) {
 			(void)bind_instant_append_utc(&r->in, q->node, source);
 			q->names = (char **)xreallocarray((void *)q->names, q->n_names + 1,
 			                                  sizeof(*q->names));
 			q->names[q->n_names++] = xstrdup(data_text(copy, "name"));
 		} else if (source != SIZE_MAX) {
-			const size_t to = (size_t)data_get_int(copy, "to", 0);
 			json_array_set_new(
 				items, to,
 				ast_alias(bind_instant_utc(&r->in, json_array_get(items, source)),
@@ -544,10 +537,10 @@ static void describe(const struct rewriter *r, json_t *columns)
 	}
 }
 
-void bind_instants(struct bind *b, const json_t *copies, json_t *described)
+void bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets)
 {
 	struct plan_query *q = b->query;
-	const char *zone = NULL;
+	const char *zone = data_get_str(copies, "0.zone");
 	bool any = false;
 	int east = 0;
 	for (size_t i = 0; i < q->n_tables; i++)
@@ -564,11 +557,12 @@ void bind_instants(struct bind *b, const json_t *copies, json_t *described)
 	struct rewriter r = { .b = b };
 	bind_instants_init(&r.in, q, zone ? zone : "+00:00");
 	r.in.east = east;
-	if (any)
+	if (any || copies)
 		query(&r, q->node);
 	if (described)
 		describe(&r, described);
-	add_copies(&r, copies);
+	r.in.is_written = true;
+	add_copies(&r, copies, targets);
 	bind_instants_release(&r.in);
 	ast_canonical(q->node);
 }

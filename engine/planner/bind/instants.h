@@ -9,12 +9,12 @@
 
 #include <jansson.h>
 
-/* A key of the root query of a write: [{from, field, to | name}…]. `from` is the position or name of a result column that is stored in the
- * FIELD. Its UTC form, or else NULL, replaces column `to`, or is appended under `name`. */
+/* A key of the root query of a write: [{from, field, zone, to | name}…]. `from` is the position or name of a result column that is stored in the
+ * FIELD. Its UTC form, or else NULL, replaces column `to`, or is appended under `name`. `zone` is the session's. */
 #define BIND_COPIES "copies"
 /* A key of the root query: an array that gets, for each result column, a FIELD that shows where it has instants, or null. */
 #define BIND_INSTANTS "instants"
 
 struct bind;
-/* `copies` and `described` are the values of those keys, or NULL. */
-void bind_instants(struct bind *b, const json_t *copies, json_t *described);
+/* `copies` and `described` are the values of those keys, and `targets` that of BIND_TARGETS. Each may be NULL. */
+void bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets);

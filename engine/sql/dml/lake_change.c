@@ -80,10 +80,11 @@ static void mark_copies(const struct attempt *a, json_t *query)
 			if (to >= 0 && data_is(json_array_get(a->columns, v.column), "name",
 			                       data_text(copy, "copy_of")))
 				json_array_append_new(
-					marks, json_pack("{s:I, s:I, s:O}", "from",
-				                         position_of(a, v.action,
-				                                     data_text(copy, "copy_of")),
-				                         "to", to, "field", copy));
+					marks,
+					json_pack("{s:I, s:I, s:O, s:s}", "from",
+				                  position_of(a, v.action,
+				                              data_text(copy, "copy_of")),
+				                  "to", to, "field", copy, "zone", a->cx.zone));
 		}
 	if (json_array_size(marks))
 		json_object_set(query, BIND_COPIES, marks);

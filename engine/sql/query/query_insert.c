@@ -263,8 +263,8 @@ static void column_names_free(column_names *names)
 }
 
 /* The binder appends a value for each UTC copy to the query, so the statement's list of columns grows too. It borrows from `names`. */
-static void insert_copies(json_t *query, const json_t *copies, const json_t *columns,
-                          struct sql_insert *insert, column_names *names)
+static void insert_copies(json_t *query, const json_t *copies, const char *zone,
+                          const json_t *columns, struct sql_insert *insert, column_names *names)
 {
 	const struct insert given = { .rq = insert };
 	json_t *marks = json_array();
@@ -277,8 +277,9 @@ static void insert_copies(json_t *query, const json_t *copies, const json_t *col
 			at++;
 		json_t *from = insert->by_name ? json_string(column)
 		                               : json_integer(source_of(&given, at, column));
-		json_array_append_new(marks, json_pack("{s:o, s:O, s:s}", "from", from, "field",
-		                                       copy, "name", data_text(copy, "name")));
+		json_array_append_new(marks,
+		                      json_pack("{s:o, s:O, s:s, s:s}", "from", from, "field", copy,
+		                                "zone", zone, "name", data_text(copy, "name")));
 		vec_push(names, data_text(copy, "name"));
 	}
 	json_object_set_new(query, BIND_COPIES, marks);
@@ -344,7 +345,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert,
 	struct sql_insert extended = *insert;
 	insert_partition(named, columns, x->table->fields, &extended, &given);
 	if (json_array_size(copies))
-		insert_copies(q->ast, copies, columns, &extended, &names);
+		insert_copies(q->ast, copies, q->cx->zone, columns, &extended, &names);
 	struct insert in = { &extended, columns, .session = q->cx->session };
 	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
 	struct sql_insert written = *insert;
