@@ -48,6 +48,15 @@ def test_all_or_none(engine):
         assert engine.sql("SELECT n FROM d.a WHERE k = 3") == ((30,),)
 
 
+@pytest.mark.parametrize("change", ["DELETE FROM d.a WHERE k = 1", "UPDATE d.b SET n = 2 WHERE k = 1"])
+def test_the_first_statement_may_explain_a_change(engine, change):
+    engine.sql("INSERT INTO d.a VALUES (1, 1)")
+    with engine.connect() as c:
+        assert run(c, "BEGIN", f"EXPLAIN {change}")
+        run(c, change, "ROLLBACK")
+    assert counts(engine) == (1, 0)
+
+
 def test_what_ends_it(engine):
     with engine.connect() as c:
         run(c, "BEGIN", "INSERT INTO d.a VALUES (1, 1)", "BEGIN", "INSERT INTO d.a VALUES (2, 2)")

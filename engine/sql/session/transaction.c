@@ -70,9 +70,10 @@ int sql_txn_table(const struct sql_txn *t, const struct meta_table *stored,
 	*ret = (struct sql_txn_table){ .table = *stored };
 	if (!t || stored->view)
 		return 0;
-	/* Nobody else writes a temporary table, so it needs no snapshot and may be newer than that.
+	/* A transaction has no snapshot until it reads or writes.
+	 * Nobody else writes a temporary table, so it needs no snapshot and may be newer than that.
 	 * A snapshot of the history would miss the records that have left the FEs' buffers since. */
-	int rc = meta_is_temporary(stored->name) || meta_is_history(stored->db)
+	int rc = !t->view || meta_is_temporary(stored->name) || meta_is_history(stored->db)
 	                 ? META_VIEW_CURRENT
 	                 : meta_read_view_files(t->view, stored, &ret->files, &own.partitions, err);
 	if (rc < 0 || (rc == META_VIEW_CURRENT && !has_written(t, stored->id)))
