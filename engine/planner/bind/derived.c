@@ -65,6 +65,13 @@ void bind_derived_templates(json_t *item, json_t *values)
 	                        ast_is(item, "CASE") ? json_object_get(item, "else_expr") : item);
 }
 
+static void add_array_items(const json_t *array, json_t *values)
+{
+	for (size_t i = 0; data_is(array, "function_name", "list_pack") && i < ast_arg_count(array);
+	     i++)
+		(void)json_array_append(values, ast_argument(array, i));
+}
+
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values)
 {
 	const bool is_of_values = str_starts(str_of(column), "col");
@@ -72,11 +79,15 @@ void bind_derived_values(json_t *tree, const char *alias, const char *column, js
 	if (*column != 'c' ||
 	    str_to_u64(str_of(column + (is_of_values ? strlen("col") : 1)), &at) < 0)
 		return;
+	const json_t *list = find(tree, "alias", alias);
+	if (data_is(list, "function.function_name", "unnest")) {
+		add_array_items(ast_argument(json_object_get(list, "function"), 0), values);
+		return;
+	}
 	if (!is_of_values) {
 		bind_derived_outputs(bind_derived_query(tree, alias), at, values);
 		return;
 	}
-	const json_t *list = find(tree, "alias", alias);
 	DATA_EACH(row, json_object_get(list, "values"))
 		(void)json_array_append(values, json_array_get(row, at));
 	bind_derived_templates(json_array_get(data_get(list, "subquery.node.select_list"), at),

@@ -12,7 +12,7 @@ void bind_derived_outputs(const json_t *query, size_t at, json_t *values);
 /* A packed VALUES list becomes a SELECT (typed_values.c). Appends the templates among which its item chooses. */
 void bind_derived_templates(json_t *item, json_t *values);
 /* Appends the expressions from which the relation's column takes its values: those outputs, or one for each row of
- * VALUES or, if that is packed, for each template. */
+ * VALUES or, if that is packed, for each template, or the items of an array that is written out in unnest(). */
 void bind_derived_values(json_t *tree, const char *alias, const char *column, json_t *values);
 /* Whether an outer join or a grouping set may replace the values of the relation with NULL. */
 bool bind_derived_is_optional(json_t *tree, const char *alias);

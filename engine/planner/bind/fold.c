@@ -316,8 +316,16 @@ void bind_take_type(json_t *e, struct types_type *type, struct types_type other)
 	char shown[TYPES_TIME_TEXT];
 	__int128 whole;
 	int64_t micros;
+	bool truth = false;
 	if (!text)
 		return;
+	/* The common type of a string and a BOOLEAN is DOUBLE, in which 'true' is NULL. */
+	if (other.kind == TYPES_BOOLEAN && !types_real_of(str_of(text), &(double){ 0 }) &&
+	    types_bool_of(str_of(text), &truth)) {
+		plan_become(e, ast_new_cast(ast_new_int(truth), "BOOLEAN"));
+		*type = other;
+		return;
+	}
 	if (types_is_integer(other) && types_integer_of(str_of(text), &whole) &&
 	    whole >= INT64_MIN && whole <= INT64_MAX) {
 		plan_become(e, ast_new_int((int64_t)whole));

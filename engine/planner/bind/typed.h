@@ -66,7 +66,7 @@ struct typed {
 	struct types_type noted;
 	/* computes_nan is true if the statement may compute NaN. It is valid once has_sought_nan is set. */
 	bool has_sought_nan, computes_nan;
-	bool has_unchecked_date; /* One of TYPED_UNCHECKED_PARSERS or a packed VALUES list has been bound. */
+	bool has_unchecked_date; /* One of TYPED_UNCHECKED_PARSERS, a packed VALUES list or a string with an invalid date has been bound. */
 	enum typed_place place;
 	bool has_invalid_operand; /* err is set, and the expression at hand must fail. */
 	bool defers_failure; /* Another operand of an AND, OR, CASE or if() may decide the result. */

@@ -10,6 +10,7 @@
 #include "engine/planner/bind/typed_trino.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/date_literal.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
@@ -481,6 +482,7 @@ static int value(struct typed *t, json_t *e, struct types_type *ret)
 {
 	const char *class = ast_class(e); /* freed when a branch rewrites e */
 	*ret = types_of(TYPES_UNKNOWN);
+	t->has_unchecked_date |= ast_invalid_date(e) != NULL;
 	if (strcmp(class, "COLUMN_REF") == 0)
 		*ret = column(t, e);
 	else if (strcmp(class, "CONSTANT") == 0)

@@ -20,7 +20,7 @@
 #include "lib/data/json.h"
 
 enum { WARNINGS_MAX = 64, QUOTED_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
-enum { COMPUTED_MAX = 16, NODES_MAX = 512, SOURCES_MAX = 8 };
+enum { COMPUTED_MAX = 16, NODES_MAX = 512, SOURCES_MAX = 8, INLINED_MAX = 64 };
 
 #define IS_TRUE "(x) -> x"
 #define IS_FALSE "(x) -> NOT x"
@@ -144,18 +144,88 @@ static bool add_definitions(const struct typed *t, const json_t *e, json_t *all)
 	return true;
 }
 
+/* Appends the operand of an aggregate that returns one of its values. */
+static void add_selected(const json_t *e, json_t *all)
+{
+	if (bind_is_one_of(ast_str(e, "function_name"), "min max any_value"))
+		(void)json_array_append(all, ast_argument(e, 0));
+}
+
 /* Reports keep their periods in a CTE: WITH p AS (SELECT '2026-02-31' AS last_day). Appends the expressions that those of the array
  * read through scalar subqueries, derived tables and CTEs. */
 static void add_all_definitions(const struct typed *t, json_t *all)
 {
-	for (size_t i = 0, searches = 0; i < json_array_size(all) && searches < SOURCES_MAX; i++)
+	for (size_t i = 0, searches = 0; i < json_array_size(all) && searches < SOURCES_MAX; i++) {
 		searches += add_definitions(t, json_array_get(all, i), all);
+		add_selected(json_array_get(all, i), all);
+	}
 }
 
 /* A failed cast has left a warning. Without one or an unchecked date, the search for a time's definitions is not worth its time. */
 static bool may_have_invalid_time(const struct typed *t)
 {
 	return t->has_unchecked_date || json_array_size(t->q->warnings);
+}
+
+static int pin_parameter(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	(void)json_object_del(node, AST_PARAMETER);
+	return 0;
+}
+
+/* Whether a column or a scalar subquery may be NULL for lack of a row, whatever its definition. */
+static bool may_lack_row(const struct typed *t, const json_t *e)
+{
+	const char *relation = NULL;
+	const char *column = NULL;
+	if (ast_column(e, &relation, &column))
+		return bind_derived_is_optional(t->q->node, relation);
+	return !bind_derived_has_row(t->q->node, data_get(e, "subquery.node"));
+}
+
+struct inlining {
+	const struct typed *typed;
+	size_t searches; /* Chained aliases would otherwise grow exponentially. */
+};
+
+/* Returns a copy of the expression that a column or a scalar subquery has in every row, with its own operands replaced, or NULL.
+ * NOLINTNEXTLINE(misc-no-recursion): at most INLINED_MAX searches */
+static json_t *only_value(void *inlining, json_t *node)
+{
+	struct inlining *in = inlining;
+	_cleanup_json_ json_t *definitions = json_array();
+	if (in->searches == INLINED_MAX)
+		return NULL;
+	in->searches += add_definitions(in->typed, node, definitions);
+	if (json_array_size(definitions) != 1 || may_lack_row(in->typed, node))
+		return NULL;
+	json_t *definition = json_array_get(definitions, 0);
+	_cleanup_json_ json_t *holder = json_pack("[o]", bind_without_checks(definition));
+	ast_replace(holder, only_value, in);
+	if (!is_computable(in->typed, json_array_get(holder, 0)))
+		return NULL;
+	(void)ast_walk(definition, pin_parameter, NULL, NULL);
+	return json_incref(json_array_get(holder, 0));
+}
+
+/* Returns a copy of e in which constants replace the columns and subqueries that provide them, or NULL if that is no constant. */
+static json_t *as_constant(const struct typed *t, const json_t *e)
+{
+	_cleanup_json_ json_t *holder = json_pack("[o]", bind_without_checks(e));
+	ast_replace(holder, only_value, &(struct inlining){ .typed = t });
+	json_t *constant = json_array_get(holder, 0);
+	return is_computable(t, constant) ? json_incref(constant) : NULL;
+}
+
+/* Returns whether a NULL among the operands of e makes it NULL. The excepted functions expect one. */
+static bool passes_null(const json_t *e)
+{
+	const char *name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
+	return bind_is_one_of(ast_class(e), "CAST FUNCTION CALL") &&
+	       !data_get_bool(e, "try_cast", false) &&
+	       !bind_is_one_of(name, "if ifnull nvl nvl2 isnull isnotnull");
 }
 
 static int stop_at_date_literal(void *ret, json_t *node, struct err *err)
@@ -236,8 +306,14 @@ static char *unparsed_date(struct typed *t, const json_t *e, const json_t *defin
 			failed_literal(t, bind_typed_search_packed(t, value, failure_of_template));
 		if (literal)
 			return literal;
-		if (is_computable(t, value))
+		if (is_computable(t, value)) {
 			(void)json_array_append_new(failures, failure_of(value, NULL, value == e));
+		} else if (may_have_invalid_time(t) && passes_null(value)) {
+			_cleanup_json_ json_t *constant = as_constant(t, value);
+			if (constant)
+				(void)json_array_append_new(failures,
+				                            failure_of(constant, NULL, false));
+		}
 	}
 	if (!json_array_size(failures))
 		return NULL;
@@ -245,17 +321,26 @@ static char *unparsed_date(struct typed *t, const json_t *e, const json_t *defin
 	return failed_literal(t, ast_new_call1("list_min", all));
 }
 
-/* Returns the literal of an invalid date among the values of e, which is a time or a string, as a new string; else NULL. */
-static char *invalid_date(struct typed *t, json_t *e, bool is_text)
+/* Smaller numbers, such as 0, are placeholders. */
+static bool is_invalid_day_number(const json_t *e)
+{
+	enum { LEAST_DAY = 10000000 };
+	int64_t number = 0;
+	return ast_int(e, &number) && number >= LEAST_DAY &&
+	       !types_time_of_number(number, &(int64_t){ 0 });
+}
+
+/* Returns the literal of an invalid date among the values of e, which is a time, a string or an integer, as a new string; else NULL. */
+static char *invalid_date(struct typed *t, json_t *e, bool is_time)
 {
 	_cleanup_json_ json_t *values = json_pack("[O]", e);
-	if (is_text || may_have_invalid_time(t))
+	if (!is_time || may_have_invalid_time(t))
 		add_all_definitions(t, values);
-	if (!is_text)
+	if (is_time)
 		return unparsed_date(t, e, values);
 	DATA_EACH(value, values)
-		if (ast_invalid_date(value))
-			return xstrdup(ast_invalid_date(value));
+		if (ast_invalid_date(value) || is_invalid_day_number(value))
+			return xstrdup(data_text(value, "literal.text"));
 	return NULL;
 }
 
@@ -266,8 +351,9 @@ static char *unconvertible(struct typed *t, json_t *e, struct types_type from, s
 	const char *text = plan_constant(e, "STRING");
 	int64_t number = 0;
 	const bool is_compared_date = types_is_time(to) && t->place == TYPED_COMPARED;
-	char *invalid = is_compared_date && !text && (is_text || types_is_time(from))
-	                        ? invalid_date(t, e, is_text)
+	char *invalid = is_compared_date && !text &&
+	                                (is_text || types_is_time(from) || types_is_integer(from))
+	                        ? invalid_date(t, e, types_is_time(from))
 	                        : NULL;
 	if (invalid)
 		return invalid;
@@ -338,51 +424,14 @@ void bind_typed_warn_value(struct typed *t, const char *text, struct types_type 
 	}
 }
 
-static int pin_parameter(void *arg, json_t *node, struct err *err)
-{
-	(void)arg;
-	(void)err;
-	(void)json_object_del(node, AST_PARAMETER);
-	return 0;
-}
-
-/* Whether a column or a scalar subquery may be NULL for lack of a row, whatever its definition. */
-static bool may_lack_row(const struct typed *t, const json_t *e)
-{
-	const char *relation = NULL;
-	const char *column = NULL;
-	if (ast_column(e, &relation, &column))
-		return bind_derived_is_optional(t->q->node, relation);
-	return !bind_derived_has_row(t->q->node, data_get(e, "subquery.node"));
-}
-
-/* Returns a copy of the constant that a column or a scalar subquery has in every row, or NULL. */
-static json_t *only_value(void *typed, json_t *node)
-{
-	json_t *e = node;
-	for (size_t i = 0; i < SOURCES_MAX; i++) {
-		_cleanup_json_ json_t *definitions = json_array();
-		(void)add_definitions(typed, e, definitions);
-		if (json_array_size(definitions) != 1)
-			break;
-		if (may_lack_row(typed, e))
-			return NULL;
-		e = json_array_get(definitions, 0);
-	}
-	if (e == node || !is_computable(typed, e))
-		return NULL;
-	(void)ast_walk(e, pin_parameter, NULL, NULL);
-	return bind_without_checks(e);
-}
-
 /* Returns whether the bound condition is constant and `test` holds for it. The test is a macro's text. */
 static bool is_decided(struct typed *t, json_t *condition, const char *test)
 {
-	_cleanup_json_ json_t *truth = ast_new_cast(bind_without_checks(condition), "BOOLEAN");
-	ast_replace(truth, only_value, t);
-	if (!is_computable(t, truth))
+	json_t *constant = as_constant(t, condition);
+	if (!constant)
 		return false;
-	_cleanup_json_ json_t *tested = sql_macro(test, json_pack("[O]", truth));
+	_cleanup_json_ json_t *tested =
+		sql_macro(test, json_pack("[o]", ast_new_cast(constant, "BOOLEAN")));
 	autofree char *value = t->catalog->compute(t->catalog->files_arg, tested);
 	if (!str_eqs(str_of(value), "true"))
 		return false;
@@ -452,14 +501,7 @@ enum typed_place bind_typed_place(json_t *e, enum typed_place outer)
 	    bind_is_one_of(ast_type(e), "COMPARE_IN COMPARE_NOT_IN") ||
 	    data_is(e, "subquery_type", "ANY"))
 		return TYPED_COMPARED;
-	if (outer != TYPED_COMPARED || !bind_is_one_of(class, "CAST FUNCTION CALL"))
-		return TYPED_ELSEWHERE;
-	/* These functions expect a NULL. */
-	const char *name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
-	return data_get_bool(e, "try_cast", false) ||
-	                       bind_is_one_of(name, "if ifnull nvl nvl2 isnull isnotnull")
-	               ? TYPED_ELSEWHERE
-	               : TYPED_COMPARED;
+	return outer == TYPED_COMPARED && passes_null(e) ? TYPED_COMPARED : TYPED_ELSEWHERE;
 }
 
 void bind_typed_add_warning(struct typed *t, const char *message)
