@@ -1,5 +1,6 @@
 /* Functions of time zones, and those that parse dates or format durations. */
 #include "engine/common/types/calendar.h"
+#include "engine/common/types/fit.h"
 #include "engine/common/types/value.h"
 #include "lib/data/zone.h"
 #include "engine/executor/functions/values.h"
@@ -72,6 +73,20 @@ static inline bool shift_zone(vectors v, idx_t at, struct recent *zones, int64_t
 	       data_zone_convert(&zones[0].zone, &zones[1].zone, ret);
 }
 VECTORIZE(shift_zone)
+
+/* Like shift_zone for a time's text, whose own offset overrides the first zone. An invalid text or an unknown zone gives NULL. */
+static inline bool shift_text(vectors v, idx_t at, struct recent *zones, int64_t *ret)
+{
+	const struct data_zone *from = zone_at(&v[1], at, &zones[0]),
+			       *to = zone_at(&v[2], at, &zones[1]);
+	const struct str text = duck_text_at(v, at);
+	struct types_timestamp time;
+	if (types_fit_timestamp(text, &time) == TYPES_INVALID || !time.zoned)
+		return from && to && types_time_of(text, ret) && data_zone_convert(from, to, ret);
+	*ret = time.micros;
+	return to && data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, ret);
+}
+VECTORIZE(shift_text)
 
 static inline bool from_unixtime(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
@@ -169,6 +184,7 @@ duckdb_state duck_times_register(duckdb_connection con)
 	static const struct duck_function functions[] = {
 		{ "roost_convert_tz", convert_tz_vector, VECTOR | TIME, { TIME, TEXT, TEXT } },
 		{ "roost_shift_zone", shift_zone_vector, VECTOR | TIME, { TIME, TEXT, TEXT } },
+		{ "roost_shift_text", shift_text_vector, VECTOR | TIME, { TEXT, TEXT, TEXT } },
 		{ "roost_from_unixtime", from_unixtime_vector, VECTOR | TIME, { BIGINT, TEXT } },
 		{ "roost_unix_timestamp", unix_timestamp_vector, VECTOR | BIGINT, { TIME, TEXT } },
 		{ "roost_to_datetime",

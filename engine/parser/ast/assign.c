@@ -1,5 +1,6 @@
 #include "engine/parser/ast/assign.h"
 
+#include "engine/common/formats/field.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -40,11 +41,13 @@ static json_t *rounded_json(json_t *e)
 	return ast_new_case(is_fraction, whole, e);
 }
 
-static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want);
+static json_t *adjusted(json_t *e, struct types_type *have, struct types_type want,
+                        const struct plan_zones *zones);
 
-/* The item LEAF of an array, or the row of the fields of a struct or a map's entry LEAF, rounded. NULL if nothing changes.
+/* The item LEAF of an array, or the row of the fields of a struct or a map's entry LEAF, adjusted. NULL if nothing changes.
  * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
-static json_t *rounded_parts(const struct types_parts *from, const struct types_parts *to)
+static json_t *adjusted_parts(const struct types_parts *from, const struct types_parts *to,
+                              const struct plan_zones *zones)
 {
 	_cleanup_json_ json_t *parts = json_array();
 	bool changes = false;
@@ -59,10 +62,10 @@ static json_t *rounded_parts(const struct types_parts *from, const struct types_
 		if (have.kind == TYPES_DECIMAL256)
 			continue;
 		json_t *part = json_array_get(parts, at),
-		       *rounded =
-			       rounded_for(json_incref(part), &have, types_parse(to->of.v[i].type));
-		changes |= rounded != part;
-		json_array_set_new(parts, at, rounded);
+		       *value = adjusted(json_incref(part), &have, types_parse(to->of.v[i].type),
+		                         zones);
+		changes |= value != part;
+		json_array_set_new(parts, at, value);
 	}
 	if (!changes)
 		return NULL;
@@ -75,10 +78,16 @@ static json_t *each_leaf(json_t *list, json_t *body)
 	return ast_new_call2("list_transform", list, ast_new_lambda(LEAF, body));
 }
 
-/* A cast would truncate the fraction that goes into an integer. e is stolen; *have becomes the type of the result.
+/* A cast would truncate the fraction that goes into an integer, and ignore a text's offset. `zones` is NULL unless the texts are instants.
+ * e is stolen; *have becomes the type of the result.
  * NOLINTNEXTLINE(misc-no-recursion): the nesting of types is limited */
-static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type want)
+static json_t *adjusted(json_t *e, struct types_type *have, struct types_type want,
+                        const struct plan_zones *zones)
 {
+	if (zones && have->kind == TYPES_VARCHAR && want.kind == TYPES_DATETIME)
+		return ast_new_function("roost_shift_text",
+		                        json_pack("[o,o,o]", e, ast_new_string(zones->from),
+		                                  ast_new_string(zones->to)));
 	if (have->kind == TYPES_DECIMAL256 && have->scale && types_is_integer(want)) {
 		const struct types_type whole = types_decimal256(TYPES_DECIMAL256_MAX, 0);
 		plan_convert_exactly(e, *have, whole);
@@ -94,7 +103,7 @@ static json_t *rounded_for(json_t *e, struct types_type *have, struct types_type
 		return e;
 	_cleanup_types_parts_ struct types_parts from = types_split(have->nested, NULL),
 						 to = types_split(want.nested, NULL);
-	json_t *body = rounded_parts(&from, &to);
+	json_t *body = adjusted_parts(&from, &to, zones);
 	if (!body)
 		return e;
 	if (from.shape == TYPES_ARRAY)
@@ -114,11 +123,60 @@ json_t *plan_assign(json_t *value, struct types_type have, const char *type, con
 	struct types_type want = types_parse(marked);
 	if (types_sketch_stored(type, declared))
 		want = types_of(types_sketch_stored(type, declared));
-	json_t *cast = ast_new_cast(rounded_for(value, &have, want), type);
+	json_t *cast = ast_new_cast(adjusted(value, &have, want, NULL), type);
 	plan_convert_cast(cast, have, want);
 	if (types_is_time(want) || want.nested)
 		(void)plan_tolerate_short_years(cast);
 	return want.kind == TYPES_JSON ? ast_new_call1("roost_json", cast) : cast;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
+static bool gives_text_to_instant(struct types_type have, const json_t *field)
+{
+	if (data_is(field, "stored", "TIMESTAMPTZ"))
+		return types_is_text(have);
+	bool any = false;
+	if (types_is_text(have)) {
+		DATA_EACH(kid, field_kids(field))
+			any = any || gives_text_to_instant(have, kid);
+	} else if (have.nested && field_kids(field)) {
+		_cleanup_types_parts_ struct types_parts from = types_split(have.nested, NULL),
+							 to = types_split(data_text(field, "type"),
+		                                                          NULL);
+		for (size_t i = 0, at = 0; !any && i < to.of.n && types_pair(&from, &to, i, &at);
+		     i++)
+			any = gives_text_to_instant(types_parse(from.of.v[at].type),
+			                            json_array_get(field_kids(field), i));
+	}
+	return any;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
+static char *instants_as_text(const json_t *field)
+{
+	if (!field_kids(field))
+		return xstrdup(data_is(field, "stored", "TIMESTAMPTZ") ? "VARCHAR"
+		                                                       : data_text(field, "type"));
+	_cleanup_types_parts_ struct types_parts parts =
+		types_split(data_text(field, "type"), NULL);
+	for (size_t i = 0; i < parts.of.n; i++)
+		types_part_set(&parts.of.v[i],
+		               instants_as_text(json_array_get(field_kids(field), i)));
+	return types_join(&parts);
+}
+
+char *plan_instants_as_text(struct types_type have, const json_t *field)
+{
+	return gives_text_to_instant(have, field) ? instants_as_text(field) : NULL;
+}
+
+json_t *plan_assign_instants(json_t *value, struct types_type have, const char *texts,
+                             const char *type, struct plan_zones zones)
+{
+	struct types_type between = types_parse(texts);
+	value = adjusted(plan_assign(value, have, texts, NULL), &between, types_parse(type),
+	                 &zones);
+	return ast_new_cast(value, type);
 }
 
 static bool may_become_null(struct types_type have, struct types_type want)

@@ -136,6 +136,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "roost_seconds_text(BIGINT) -> VARCHAR" },
 	{ .signature = "roost_seconds_time(BIGINT) -> TIME" },
 	{ .signature = "roost_sha2(VARCHAR, BIGINT) -> VARCHAR" },
+	{ .signature = "roost_shift_text(VARCHAR, VARCHAR, VARCHAR) -> DATETIME" },
 	{ .signature = "roost_shift_zone(DATETIME, VARCHAR, VARCHAR) -> DATETIME",
 	  .time = PLAN_TIME_ZONED },
 	{ .signature = "roost_sketch(ANY...) -> ANY", .flags = PLAN_FN_AGGREGATE },

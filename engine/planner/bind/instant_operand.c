@@ -7,6 +7,7 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/query/copies.h"
 #include "engine/planner/query/correlated.h"
@@ -14,6 +15,7 @@
 #include "lib/data/zone.h"
 
 static const int64_t second_us = 1000000;
+enum { CAST_ZONE = 3 }; /* The position of the zone in trino_for(). */
 
 const char *bind_callee(const json_t *call)
 {
@@ -87,6 +89,18 @@ static json_t *parser_of(const struct instants *in, json_t *e, size_t *ret_zone)
 	               : NULL;
 }
 
+/* Returns the call in Trino's translation of CAST(… AS timestamp with time zone) that has the session's named zone, or NULL. */
+static json_t *zoned_cast_of(const struct instants *in, const json_t *e)
+{
+	json_t *call = json_object_get(e, "child");
+	if (data_is(call, "function_name", "trino_rounded"))
+		call = ast_argument(call, 0);
+	return ast_is(e, "CAST") && data_is(call, "function_name", "trino_for") && !in->east &&
+	                       str_caseeqs(text_of(ast_argument(call, CAST_ZONE)), in->zone)
+	               ? call
+	               : NULL;
+}
+
 static bool utc_of_parsed_literal(const struct instants *in, json_t *e, int64_t *ret)
 {
 	size_t zone = 0;
@@ -109,7 +123,9 @@ static json_t *parsed_in(const struct instants *in, const json_t *e, const char 
 	json_t *copy = ast_alias(json_deep_copy(e), "");
 	size_t at = 0;
 	const json_t *parser = parser_of(in, copy, &at);
-	plan_become(ast_argument(parser, at), ast_new_string(zone));
+	plan_become(parser ? ast_argument(parser, at)
+	                   : ast_argument(zoned_cast_of(in, copy), CAST_ZONE),
+	            ast_new_string(zone));
 	return copy;
 }
 
@@ -122,6 +138,14 @@ static json_t *utc_of_parsed(const struct instants *in, const json_t *e)
 	                    parsed_in(in, e, "UTC"));
 }
 
+/* The cast of an instant only rounds it. */
+static json_t *utc_of_cast_instant(struct instants in, const json_t *e)
+{
+	json_t *copy = ast_alias(json_deep_copy(e), "");
+	bind_instant_argument_to_utc(&in, zoned_cast_of(&in, copy), 0);
+	return copy;
+}
+
 static bool converts_to_session(const struct instants *in, const json_t *e)
 {
 	return bind_is_one_of(bind_callee(e), "roost_convert_tz") && !in->east &&
@@ -130,12 +154,15 @@ static bool converts_to_session(const struct instants *in, const json_t *e)
 
 bool bind_instant_is_converted(const struct instants *in, const json_t *e)
 {
-	return unix_time_of(in, e) || converts_to_session(in, e) ||
+	return unix_time_of(in, e) || converts_to_session(in, e) || zoned_cast_of(in, e) ||
 	       parser_of(in, (json_t *)(uintptr_t)e, &(size_t){ 0 });
 }
 
 json_t *bind_instant_utc_of_converted(const struct instants *in, const json_t *e)
 {
+	const json_t *cast = zoned_cast_of(in, e);
+	if (cast && bind_is_instant(bind_instant_of(in, ast_argument(cast, 0))))
+		return utc_of_cast_instant(*in, e);
 	if (!unix_time_of(in, e) && !converts_to_session(in, e))
 		return utc_of_parsed(in, e);
 	json_t *call = ast_alias(json_deep_copy(e), "");
@@ -168,6 +195,17 @@ static json_t *new_time(int64_t micros)
 	return ast_new_cast(ast_new_string(text), "TIMESTAMP");
 }
 
+/* Returns whether e casts a literal whose own zone puts it in an hour that the session's zone repeats. */
+static bool is_repeated_cast(const struct instants *in, const json_t *e)
+{
+	const json_t *call = zoned_cast_of(in, e);
+	struct types_java_time time = { 0 };
+	struct data_zone zone;
+	return call && types_java_parse_sql(text_of(ast_argument(call, 0)), true, &time) &&
+	       time.has_zone && data_zone_find(str_of(in->zone), &zone) &&
+	       data_zone_convert(&time.zone, &zone, &time.local) && repeats(&zone, time.local);
+}
+
 static void convert_constant(const struct instants *in, json_t *e)
 {
 	static const int64_t first_us = -62135596800LL * 1000000,
@@ -175,7 +213,8 @@ static void convert_constant(const struct instants *in, json_t *e)
 	struct data_zone zone;
 	int64_t utc = 0;
 	/* A computed constant stays a local time, because a comparison in UTC would not prune. */
-	if ((unix_time_of(in, e) || parser_of(in, e, &(size_t){ 0 })) && plan_has_column(e)) {
+	if (((unix_time_of(in, e) || parser_of(in, e, &(size_t){ 0 })) && plan_has_column(e)) ||
+	    is_repeated_cast(in, e)) {
 		plan_become(e, bind_instant_from_utc(in, bind_instant_utc_of_converted(in, e)));
 		return;
 	}
@@ -196,6 +235,16 @@ void bind_instant_convert_constants(const struct instants *in, const json_t *ope
 		has_instant = has_instant || bind_is_instant(bind_instant_of(in, operand));
 	DATA_EACH(operand, has_instant ? operands : NULL)
 		convert_constant(in, operand);
+}
+
+void bind_instant_convert_untyped(const struct instants *in, const json_t *operands)
+{
+	_cleanup_json_ json_t *chosen = json_array();
+	DATA_EACH(operand, operands)
+		if (json_object_get(operand, AST_UNTYPED) ||
+		    bind_is_instant(bind_instant_of(in, operand)))
+			json_array_append(chosen, operand);
+	bind_instant_convert_constants(in, chosen);
 }
 
 /* == calls =================================================================================================== */

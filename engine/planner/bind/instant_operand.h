@@ -10,6 +10,8 @@ const char *bind_callee(const json_t *call);
 bool bind_instant_is_repeated(const struct instants *in, json_t *e);
 /* If one of the compared operands is an instant, each constant with a zone of its own becomes the same instant in the session's zone. */
 void bind_instant_convert_constants(const struct instants *in, const json_t *operands);
+/* The same only for the quoted literals of STANDARD_SQL, which would take the instant's type and lose their offset. */
+void bind_instant_convert_untyped(const struct instants *in, const json_t *operands);
 /* Returns whether e converts a Unix time, a time of another zone or a text with a zone to the session's zone. */
 bool bind_instant_is_converted(const struct instants *in, const json_t *e);
 /* Returns a new expression that converts it to UTC instead. */

@@ -9,6 +9,7 @@
 #include "engine/planner/bind/instant_operand.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/query/choices.h"
 #include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
 
@@ -176,6 +177,7 @@ static void compute_in_utc(struct rewriter *r, json_t *call)
 	for (size_t i = 0; i < ast_arg_count(call); i++)
 		if (is_source(mask, i))
 			json_array_append(sources, ast_argument(call, i));
+	bind_instant_convert_constants(&r->in, sources);
 	if (!count_instants(r, sources))
 		return;
 	for (size_t i = 0; i < ast_arg_count(call); i++)
@@ -327,6 +329,8 @@ static void visit(struct rewriter *r, json_t *e)
 			query(r, json_object_get(json_object_iter_value(at), "node"));
 		else
 			visit(r, json_object_iter_value(at));
+	_cleanup_json_ json_t *choices = json_is_object(e) ? plan_choices_of(e) : NULL;
+	bind_instant_convert_untyped(&r->in, choices);
 	if (ast_is(e, "COMPARISON"))
 		compare(r, e);
 	else if (ast_is(e, "BETWEEN"))
@@ -468,6 +472,15 @@ static void with(struct rewriter *r, const json_t *node)
 	}
 }
 
+/* Appends the expressions that give column i of a query or of its parts. */
+static void collect_items(const json_t *node, size_t i, json_t *items)
+{
+	_cleanup_json_ json_t *parts = bind_instant_parts(node);
+	(void)json_array_append(items, json_array_get(json_object_get(node, "select_list"), i));
+	DATA_EACH(part, parts)
+		collect_items(part, i, items);
+}
+
 static void query(struct rewriter *r, json_t *node)
 {
 	static const char *const clauses[] = { "select_list", "where_clause", "group_expressions",
@@ -476,6 +489,11 @@ static void query(struct rewriter *r, json_t *node)
 	_cleanup_json_ json_t *parts = bind_instant_parts(node);
 	DATA_EACH(part, parts)
 		query(r, part);
+	for (size_t i = 0; json_array_size(parts) && i < bind_instant_width(node); i++) {
+		_cleanup_json_ json_t *items = json_array();
+		collect_items(node, i, items);
+		bind_instant_convert_untyped(&r->in, items);
+	}
 	from(r, json_object_get(node, "from_table"));
 	for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
 		visit(r, json_object_get(node, clauses[i]));

@@ -110,6 +110,11 @@ static int assigned(struct typed *t, const json_t *target, json_t *const *items,
 			return t->err->code;
 		types[i] = bind_time_as_text(t, items[i], types[i]);
 	}
+	/* Texts for instants stay texts, because their UTC copy is computed from them too. */
+	autofree char *texts = NULL;
+	for (size_t i = 0; !texts && i < n; i++)
+		texts = plan_instants_as_text(types[i], data_get(target, "instants.field"));
+	type = texts ? texts : type;
 	autofree char *marked = types_marked(type, declared);
 	if (!map_get(t->q->texts, marked))
 		map_put(t->q->texts, marked, xstrdup(marked));

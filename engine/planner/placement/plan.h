@@ -64,7 +64,11 @@ struct plan_target {
 	const char *declared; /* StarRocks' name of the type; may be NULL */
 	bool required;        /* it is never NULL */
 	bool never_nulled; /* when lenient, an invalid value filters out its row instead of becoming NULL */
+	const json_t
+		*instants; /* {field, zone} if it has instants, or is their UTC copy; else NULL */
 };
+/* Returns the value of targets[i] without its checks. A UTC copy reads the texts of the last target before it that it copies. */
+json_t *plan_target_value(const struct plan_query *q, const struct plan_target *targets, size_t i);
 void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
                        bool lenient);
 

@@ -261,13 +261,45 @@ static json_t *target_value(const struct plan_query *q, const struct plan_target
 	                   t->declared);
 }
 
+/* Returns the instants that the source of t has as texts, or NULL if it has none. */
+static json_t *instants_of_texts(const struct plan_query *q, const struct plan_target *t,
+                                 struct plan_zones zones)
+{
+	if (t->from < 0 || !q->types)
+		return NULL;
+	const struct types_type have = q->types[t->from];
+	autofree char *texts = plan_instants_as_text(have, json_object_get(t->instants, "field"));
+	return texts ? plan_assign_instants(source_of(t), have, texts, t->type, zones) : NULL;
+}
+
+json_t *plan_target_value(const struct plan_query *q, const struct plan_target *targets, size_t i)
+{
+	const struct plan_target *t = &targets[i];
+	const char *original = data_get_str(t->instants, "field.copy_of"),
+		   *zone = data_text(t->instants, "zone");
+	if (!original) {
+		json_t *local = instants_of_texts(q, t, (struct plan_zones){ zone, zone });
+		return local ? local : target_value(q, t);
+	}
+	while (i > 0 && strcmp(targets[i].name, original) != 0)
+		i--;
+	/* The binder reads a text beside an instant as a local time, so an offset overrides its copy. It gives a nested text no copy. */
+	const bool is_nested = types_parse(t->type).nested;
+	json_t *bound = target_value(q, t),
+	       *utc = instants_of_texts(q, &targets[i],
+	                                (struct plan_zones){ is_nested ? zone : "", "UTC" });
+	if (!utc)
+		return bound;
+	return is_nested ? ast_new_coalesce(bound, utc) : ast_new_coalesce(utc, bound);
+}
+
 void plan_cast_columns(struct plan_query *q, const struct plan_target *targets, size_t n,
                        bool lenient)
 {
 	json_t *list = json_array();
 	_cleanup_json_ json_t *fit = json_array();
 	for (const struct plan_target *t = targets; t < targets + n; t++) {
-		json_t *value = target_value(q, t);
+		json_t *value = plan_target_value(q, targets, (size_t)(t - targets));
 		if (lenient && t->required)
 			json_array_append_new(fit, ast_new_not_null(value));
 		autofree char *why = NULL;

@@ -38,16 +38,15 @@ static void guard_values(const struct sql_change *c, json_t *items, size_t n_col
 }
 
 /* Without strict mode, a number, date or boolean that does not fit becomes NULL. A DECIMAL never does. */
-static void drop_check(struct plan_query *q, const struct plan_target *t)
+static void drop_check(struct plan_query *q, const struct plan_target *targets, size_t i)
 {
+	const struct plan_target *t = &targets[i];
 	const struct types_type type = types_parse(t->type);
 	if (type.kind == TYPES_DECIMAL ||
 	    !(types_is_numeric(type) || types_is_time(type) || type.kind == TYPES_BOOLEAN))
 		return;
 	json_array_set_new(json_object_get(q->node, "select_list"), (size_t)t->from,
-	                   ast_alias(plan_assign(sql_cast_source(q, t), q->types[t->from], t->type,
-	                                         t->declared),
-	                             t->name));
+	                   ast_alias(plan_target_value(q, targets, i), t->name));
 }
 
 static size_t count_assignments(const struct sql_change *c, size_t column)
@@ -75,7 +74,7 @@ static void convert(const struct sql_change *c, struct plan_query *q, const json
 	targets[all] = (struct plan_target){ RPC_ROW_ID, "BIGINT", .from = (int)all };
 	plan_cast_columns(q, targets, all + (c->marking != SQL_MARKS_NONE), false);
 	for (size_t i = 0; c->lenient && q->types && i < all; i++)
-		drop_check(q, &targets[i]);
+		drop_check(q, targets, i);
 	for (size_t i = 0; i < n; i++)
 		if (!c->direct || !count_assignments(c, i))
 			sql_copy_column(q, &targets[i], i);

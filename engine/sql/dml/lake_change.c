@@ -51,6 +51,7 @@ static void add_copies(struct attempt *a)
 {
 	a->copies = sql_lake_output_copies(a->output, sql_external_zone(&a->cx));
 	a->columns = json_incref(json_object_get(a->output, "columns"));
+	sql_lake_mark_instants(a->columns, a->x->table->fields, a->copies, a->cx.zone);
 	DATA_EACH(copy, a->copies)
 		json_object_set_new(
 			field_by_name(a->columns, data_text(copy, "name")), "generated",

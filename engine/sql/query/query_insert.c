@@ -94,6 +94,7 @@ struct plan_target sql_insert_target(const json_t *column, int from)
 		                     .from = from,
 		                     .max_bytes = xchg_text_max(data_get_str(column, "declared")),
 		                     .declared = data_get_str(column, "declared"),
+		                     .instants = json_object_get(column, "instants"),
 		                     .required = !data_get_bool(column, "nullable", true) &&
 		                                 !json_object_get(column, "generated") };
 }
@@ -185,13 +186,14 @@ static void mark_values(json_t *node, const struct insert *in)
 	for (size_t i = 0; i < (in->rq->n ? in->rq->n : 1); i++)
 		DATA_EACH(c, in->wanted)
 			if (!in->rq->n || strcasecmp(in->rq->columns[i], data_text(c, "name")) == 0)
-				json_array_append_new(targets,
-				                      json_pack("{s:s, s:s, s:s, s:b, s:b}", "name",
-				                                data_text(c, "name"), "type",
-				                                data_text(c, "type"), "declared",
-				                                data_text(c, "declared"), "strict",
-				                                !in->rq->lenient, "counted",
-				                                in->session != NULL));
+				json_array_append_new(
+					targets,
+					json_pack("{s:s, s:s, s:s, s:b, s:b, s:O*}", "name",
+				                  data_text(c, "name"), "type",
+				                  data_text(c, "type"), "declared",
+				                  data_text(c, "declared"), "strict",
+				                  !in->rq->lenient, "counted", in->session != NULL,
+				                  "instants", json_object_get(c, "instants")));
 	if (data_is(from, "type", "EXPRESSION_LIST"))
 		json_object_set(from, PLAN_VALUES_TARGETS, targets);
 	DATA_EACH(item, in->rq->shape ? NULL : json_object_get(node, "select_list")) {
@@ -342,6 +344,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert,
 		return q->err->code;
 	_cleanup_(column_names_free) column_names given = { 0 }, names = { 0 };
 	_cleanup_json_ json_t *columns = json_deep_copy(json_object_get(output, "columns"));
+	sql_lake_mark_instants(columns, x->table->fields, copies, q->cx->zone);
 	struct sql_insert extended = *insert;
 	insert_partition(named, columns, x->table->fields, &extended, &given);
 	if (json_array_size(copies))

@@ -1,0 +1,138 @@
+"""A text with an offset is written to a timestamptz as its instant. PyIceberg reads the files."""
+import datetime
+import itertools
+import zoneinfo
+
+import pyarrow as pa
+import pytest
+from adbc_driver_flightsql import dbapi
+from engine_fixture import free_ports
+from lake_fixture import Lake, properties
+from pyiceberg.transforms import DayTransform
+
+ZONE = "America/New_York"
+INSTANT = pa.timestamp("us", "UTC")
+SCHEMA = pa.schema({"k": pa.int64(), "t": INSTANT, "s": pa.struct({"t": INSTANT, "clock": pa.timestamp("us")}),
+                    "l": pa.list_(INSTANT), "m": pa.map_(pa.string(), INSTANT)})
+# In New York, the second and third are both 01:10.
+TEXTS = ["2025-07-02T06:10:00Z", "2025-11-02T05:10:00.123456789Z", "2025-11-02 01:10:00-05:00", "2025-07-02 01:10:00+0530",
+         "2025-07-02 06:10:00"]
+ROWS = ", ".join(f"({k}, '{text}')" for k, text in enumerate(TEXTS))
+SOURCE = f"(VALUES {ROWS}) v (k, x)"
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(name="lake", scope="module")
+def running_lake():
+    port, = free_ports(1)
+    with Lake(be=1, cn=0, fe_conf=f"arrow_flight_port = {port}\n") as lake:
+        lake.flight = f"grpc://127.0.0.1:{port}"
+        lake.put("texts.csv", "".join(f"{k},{text}\n" for k, text in enumerate(TEXTS)).encode())
+        lake.put("zoned.csv", "".join(f"{k},{text}\n" for k, text in enumerate(TEXTS[:4])).encode())
+        yield lake
+
+
+@pytest.fixture(name="table")
+def empty_table(lake):
+    table = lake.judges["glue"].create_table(f"d.t{next(NUMBERS)}", SCHEMA)
+    table.update_spec().add_field("t", DayTransform(), "day").commit()
+    return table
+
+
+def write(lake, table, statements, zone=ZONE, settings=""):
+    for statement in statements.replace("#", table.name()[-1]).split(";"):
+        lake.sql(statement, database="glue.d", init_command=f"SET time_zone = '{zone}'{settings}")
+
+
+def instants(zone=ZONE):
+    own = datetime.datetime.strptime(zone, "%z").tzinfo if zone[0] == "+" else zoneinfo.ZoneInfo(zone)
+    times = map(datetime.datetime.fromisoformat, TEXTS)
+    return {k: time.replace(tzinfo=time.tzinfo or own).astimezone(datetime.UTC) for k, time in enumerate(times)}
+
+
+def stored(table, value=lambda row: row["t"]):
+    return {row["k"]: value(row) for row in table.refresh().scan().to_arrow().to_pylist()}
+
+
+KEYS = f"INSERT INTO # (k) SELECT k FROM {SOURCE}"
+CHOICE = "CASE k " + " ".join(f"WHEN {k} THEN '{text}'" for k, text in enumerate(TEXTS)) + " END"
+WRITES = {
+    "single": ";".join(f"INSERT INTO # (k, t) VALUES ({k}, '{text}')" for k, text in enumerate(TEXTS)),
+    "short": f"INSERT INTO # (k, t) VALUES {ROWS}",
+    "long": f"INSERT INTO # (k, t) VALUES {', '.join([ROWS] * 20)}",
+    "mixed": f"INSERT INTO # (k, t) VALUES {ROWS}, (4, CAST('{TEXTS[4]}' AS DATETIME)), (4, 20250702061000)",
+    "distinct": f"INSERT OVERWRITE # (t, k) SELECT DISTINCT x, k FROM {SOURCE}",
+    "by name": f"INSERT INTO # BY NAME SELECT x AS t, k FROM {SOURCE}",
+    "json": f"INSERT INTO # (k, t) SELECT k, json_query(json_object('x', x), '$.x') FROM {SOURCE}",
+    "update": f"{KEYS};UPDATE # SET t = {CHOICE}",
+    "coalesce": f"{KEYS};UPDATE # SET t = coalesce(t, {CHOICE})",
+    "coalesce literal": KEYS + "".join(f";UPDATE # SET t = coalesce(t, '{text}') WHERE k = {k}" for k, text in enumerate(TEXTS)),
+    "greatest": f"INSERT INTO # (k, t) SELECT k, '2020-01-01' FROM {SOURCE}" + "".join(
+        f";UPDATE # SET t = greatest(t, '{text}') WHERE k = {k}" for k, text in enumerate(TEXTS)),
+    "union": "INSERT INTO # (k, t) SELECT k, t FROM # " + "".join(f" UNION ALL SELECT {k}, '{text}'" for k, text in enumerate(TEXTS)),
+    "merge": (f"{KEYS} WHERE k < 2;MERGE INTO # p USING {SOURCE} ON p.k = v.k WHEN MATCHED THEN UPDATE SET t = x "
+              "WHEN NOT MATCHED THEN INSERT (k, t) VALUES (v.k, x)"),
+}
+
+
+@pytest.mark.parametrize("zone", [ZONE, "+09:00"])
+@pytest.mark.parametrize("way", WRITES)
+def test_statements(lake, table, way, zone):
+    write(lake, table, WRITES[way], zone)
+    assert stored(table) == instants(zone)
+    assert {task.file.partition[0] for task in table.scan().plan_files()} >= {t.timestamp() // 86400 for t in instants(zone).values()}
+
+
+@pytest.mark.parametrize(("way", "settings"), [
+    ("merge", "enable_insert_strict = false"), ("short", "sql_dialect = 'trino'"), ("long", "sql_mode = 'STANDARD_SQL'"),
+    ("coalesce literal", "sql_mode = 'STANDARD_SQL'"), ("union", "sql_mode = 'STANDARD_SQL'")])
+@pytest.mark.parametrize("zone", [ZONE, "UTC"])
+def test_modes(lake, table, way, settings, zone):
+    write(lake, table, WRITES[way], zone, f", {settings}")
+    assert stored(table) == instants(zone)
+
+
+@pytest.mark.parametrize("zone", [ZONE, "UTC"])
+@pytest.mark.parametrize("statement", [
+    f"SELECT k, row(x, x), [x], map{{'a': x}} FROM {SOURCE}",
+    f"SELECT k, json_object('t', x, 'clock', x), concat('[\"', x, '\"]'), json_object('a', x) FROM {SOURCE}",
+    "VALUES " + ", ".join(f"({k}, row('{x}', '{x}'), ['{x}'], map{{'a': '{x}'}})" for k, x in enumerate(TEXTS))], ids=range(3))
+def test_nested_members(lake, table, statement, zone):
+    write(lake, table, f"INSERT INTO # (k, s, l, m) {statement}", zone)
+    assert stored(table, lambda row: {row["s"]["t"], row["l"][0], row["m"][0][1]}) == {k: {t} for k, t in instants(zone).items()}
+    assert stored(table, lambda row: row["s"]["clock"])[2] == datetime.datetime.fromisoformat("2025-11-02 01:10")
+
+
+@pytest.mark.parametrize("name", ["texts.csv", "zoned.csv"])
+def test_files(lake, table, name):
+    options = {"path": f"s3://lake/{name}", "format": "csv", "csv.column_separator": ","}
+    write(lake, table, f"INSERT INTO # (k, t) SELECT * FROM FILES({properties(options | lake.keys)})")
+    assert stored(table) == {k: t for k, t in instants().items() if k < 4 or name != "zoned.csv"}
+
+
+def test_flight_parameters(lake, table):
+    with dbapi.connect(lake.flight, {"username": "root", "password": ""}, autocommit=True) as connection, connection.cursor() as cursor:
+        cursor.execute(f"SET time_zone = '{ZONE}'")
+        cursor.fetchall()
+        cursor.executemany(f"INSERT INTO glue.d.{table.name()[-1]} (k, t) VALUES (?, ?)", pa.table({"k": range(len(TEXTS)), "t": TEXTS}))
+    assert stored(table) == instants()
+
+
+@pytest.mark.parametrize("cast", ["CAST({} AS timestamp with time zone)", "TRY_CAST({} AS timestamp(6) with time zone)"], ids=["3", "6"])
+def test_trinos_cast(lake, table, cast):
+    texts = ["'2025-11-02 01:10:00 -05:00'", "'2025-11-02 06:10:00 UTC'", "'2025-11-02 01:10:00'"]
+    listed = ", ".join(f"({k}, {cast.format(text)})" for k, text in enumerate(texts))
+    rows = ", ".join(f"({k + 3}, {text})" for k, text in enumerate(texts))
+    write(lake, table, f"INSERT INTO # (k, t) VALUES {listed};INSERT INTO # (k, t) SELECT k, {cast.format('x')} FROM (VALUES {rows}) v (k, x)",
+          settings=", sql_dialect = 'trino'")
+    write(lake, table, f"UPDATE # SET t = {cast.format('t')}", settings=", sql_dialect = 'trino'")
+    assert stored(table, lambda row: f"{row['t']:%R}") == dict(enumerate(["06:10", "06:10", "05:10"] * 2))
+    assert lake.sql(f"SELECT k FROM glue.d.{table.name()[-1]} WHERE t = {cast.format(texts[0])} ORDER BY k",
+                    init_command=f"SET time_zone = '{ZONE}', sql_dialect = 'trino'") == ((0,), (1,), (3,), (4,))
+
+
+@pytest.mark.parametrize(("column", "value"), [("t", "'soon'"), ("t", "'2025-13-01T00:00:00Z'"), ("l", "['soon']"), ("l", "'soon'")])
+def test_an_invalid_text_fails(lake, table, column, value):
+    for rows in (f"VALUES ({value})", f"VALUES ({value}), (NULL)", f"SELECT {value}"):
+        lake.refused(f"INSERT INTO glue.d.{table.name()[-1]} ({column}) {rows}", f"Incorrect value for column {column}",
+                     init_command=f"SET time_zone = '{ZONE}'")
