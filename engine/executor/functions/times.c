@@ -81,10 +81,15 @@ static inline bool shift_text(vectors v, idx_t at, struct recent *zones, int64_t
 			       *to = zone_at(&v[2], at, &zones[1]);
 	const struct str text = duck_text_at(v, at);
 	struct types_timestamp time;
-	if (types_fit_timestamp(text, &time) == TYPES_INVALID || !time.zoned)
-		return from && to && types_time_of(text, ret) && data_zone_convert(from, to, ret);
+	const enum types_fit fit = types_fit_timestamp(text, &time);
 	*ret = time.micros;
-	return to && data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, ret);
+	if (time.zoned)
+		return to &&
+		       data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, ret);
+	if (!from || !to || (fit != TYPES_EXACT && !types_time_of(text, ret)))
+		return false;
+	return (from->history == to->history && from->offset == to->offset) ||
+	       data_zone_convert(from, to, ret);
 }
 VECTORIZE(shift_text)
 
