@@ -96,13 +96,11 @@ static void find_in_branch(const struct failures *f, const json_t *branches, siz
 			value = ast_new_case(bind_without_checks(when), value, ast_new_null());
 		json_t *mirror = ast_new_case(ast_new_null(), ast_new_null(), value),
 		       *earlier = json_object_get(mirror, "case_checks");
-		for (size_t k = 0; k < n; k++)
-			json_array_append_new(
-				earlier,
-				json_pack("{s:o, s:o}", "when_expr",
-			                  bind_without_checks(data_get(json_array_get(branches, k),
-			                                               "when_expr")),
-			                  "then_expr", ast_new_null()));
+		for (size_t k = 0; k < n; k++) {
+			json_t *test = bind_without_checks(
+				data_get(json_array_get(branches, k), "when_expr"));
+			json_array_append_new(earlier, ast_new_branch(test, ast_new_null()));
+		}
 		json_array_set_new(failure, 1, mirror);
 	}
 }

@@ -50,18 +50,15 @@ static json_t *column_value(const json_t *rows, size_t at, size_t templates, cha
 	json_t *last = evaluated(json_array_get(json_array_get(rows, templates - 1), at), column);
 	if (templates == 1)
 		return last;
-	json_t *choice = ast_new_case(json_null(), json_null(), last), *arms = json_array();
+	json_t *branches = json_array();
 	for (size_t i = 0; i + 1 < templates; i++) {
 		autofree char *number = xasprintf("%zu", i);
 		json_t *when = ast_new_compare("COMPARE_EQUAL", cell_item(column, 0),
 		                               ast_new_string(number));
-		json_array_append_new(
-			arms,
-			json_pack("{s:o, s:o}", "when_expr", when, "then_expr",
-		                  evaluated(json_array_get(json_array_get(rows, i), at), column)));
+		json_t *value = evaluated(json_array_get(json_array_get(rows, i), at), column);
+		json_array_append_new(branches, ast_new_branch(when, value));
 	}
-	json_object_set_new(choice, "case_checks", arms);
-	return choice;
+	return ast_new_case_of(branches, last);
 }
 
 void bind_typed_unpack(json_t *ref)
