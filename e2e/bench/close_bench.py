@@ -288,7 +288,8 @@ def main() -> None:
              "and a new table.",
              f"The engines take turns, and all rows are compared. The figures are medians of {args.runs} runs after the first.",
              "DuckDB runs the same statements on its own file, with the same primary key. It writes Parquet files where Roost appends to "
-             "or overwrites an Iceberg table,", "and reads `upload` from Arrow tables.", ""]
+             "or overwrites an Iceberg table,", "and reads `upload` from Arrow tables.",
+             "`post`, `correct`, `void` and `upsert` are each 25 statements on a few rows, so they show the fixed cost of a statement.", ""]
     with contextlib.ExitStack() as stack:
         engine = Faulty(be=1, cn=1, fe_conf=f"arrow_flight_port = {free_ports(1)[0]}", worker_conf="mem_limit = 4G")
         close = Close(stack, stack.enter_context(engine))
