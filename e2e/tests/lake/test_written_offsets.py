@@ -123,8 +123,8 @@ def test_trinos_cast(lake, table, cast):
     texts = ["'2025-11-02 01:10:00 -05:00'", "'2025-11-02 06:10:00 UTC'", "'2025-11-02 01:10:00'"]
     listed = ", ".join(f"({k}, {cast.format(text)})" for k, text in enumerate(texts))
     rows = ", ".join(f"({k + 3}, {text})" for k, text in enumerate(texts))
-    write(lake, table, f"INSERT INTO # (k, t) VALUES {listed};INSERT INTO # (k, t) SELECT k, {cast.format('x')} FROM (VALUES {rows}) v (k, x)",
-          settings=", sql_dialect = 'trino'")
+    selected = f"SELECT k, {cast.format('x')} FROM (VALUES {rows}) v (k, x)"
+    write(lake, table, f"INSERT INTO # (k, t) VALUES {listed};INSERT INTO # (k, t) {selected}", settings=", sql_dialect = 'trino'")
     write(lake, table, f"UPDATE # SET t = {cast.format('t')}", settings=", sql_dialect = 'trino'")
     assert stored(table, lambda row: f"{row['t']:%R}") == dict(enumerate(["06:10", "06:10", "05:10"] * 2))
     assert lake.sql(f"SELECT k FROM glue.d.{table.name()[-1]} WHERE t = {cast.format(texts[0])} ORDER BY k",

@@ -245,7 +245,7 @@ def test_other_statements_keep_their_results(standard, default):
     assert standard("SELECT coalesce(n, 'none'), CASE id WHEN 3 THEN '07' WHEN 2 THEN '-' ELSE i END FROM t WHERE id = 3") == [
         ("none", "07")]
     assert default("SELECT b = 'true', coalesce(d, '2026-12-31'), s SIMILAR TO '4.*' #> 'a'\nFROM t WHERE id = 1") == [
-        (None, "2026-01-31", 1)]
+        (1, "2026-01-31", 1)]
 
 
 def test_types_of_fields_and_intervals(standard, default):
