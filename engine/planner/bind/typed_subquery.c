@@ -25,6 +25,7 @@ static void check_selected(struct typed *t, const json_t *node, size_t at, struc
 		bind_typed_warn(t, item, from, to);
 }
 
+/* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
 static int match_subquery(struct typed *t, enum types_use use, json_t *left, json_t *node,
                           const struct typed_row *row)
 {
