@@ -8,20 +8,21 @@ import pytest
 import requests
 from aws_double import REGION as GLUE_REGION
 from aws_double import AwsDouble
-from lake_fixture import Lake, parquet, properties, succeeds
+from lake_fixture import Lake, has_hive_cases, parquet, properties, succeeds
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType
 from quorum_fixture import Quorum
 from store_proxy import StoreProxy
 from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
 
-SERVICES = ["rest", "glue", "hive"]
+HIVE = pytest.param("hive", marks=pytest.mark.long("variants"))
+SERVICES = ["rest", "glue", HIVE]
 CATALOGS = [*SERVICES, "folder"]
 
 
 @pytest.fixture(scope="module")
-def lake():
-    with Lake(java=True, be=1) as e:
+def lake(request):
+    with Lake(java=True, hive=has_hive_cases(request), be=1) as e:
         for statement in ("CREATE DATABASE folder.d", "CREATE DATABASE p", "CREATE USER mia", "CREATE USER tom"):
             e.sql(statement)
         for statement in ("CREATE ROW ACCESS POLICY domestic AS (e STRING) RETURNS BOOLEAN -> is_role_in_session('root') OR e = 'DE'",

@@ -7,15 +7,16 @@ import uuid
 
 import pytest
 from iceberg_checks import change, keys_of
-from lake_fixture import Lake, parquet
+from lake_fixture import Lake, has_hive_cases, parquet
 from store_proxy import StoreProxy
 
-CATALOGS = ["rest", "glue", "hive", "folder"]
+HIVE = pytest.param("hive", marks=pytest.mark.long("variants"))
+CATALOGS = ["rest", "glue", HIVE, "folder"]
 DAY_MS = 86_400_000
 
 
 @pytest.fixture(name="lake", scope="module")
-def running_lake():
+def running_lake(request):
     """The catalog `aged` has the tables of `glue`. It lists their files as uploaded in 2020, except those named young."""
     def age(listing):
         return re.sub(rb"(<Key>(?![^<]*young)[^<]*</Key><LastModified>)\d{4}-\d\d-\d\d", rb"\g<1>2020-01-01", listing)
@@ -24,7 +25,7 @@ def running_lake():
         if "list-type" in request.path:
             request.body = age
 
-    lake = Lake(java=True, be=1)
+    lake = Lake(java=True, hive=has_hive_cases(request), be=1)
     with lake, StoreProxy(urllib.parse.urlsplit(lake.endpoint).port) as proxy:
         proxy.reset(rule)
         lake.catalog("aged", lake.glue_keys | {"aws.s3.endpoint": proxy.url})
@@ -269,7 +270,7 @@ def test_no_file_is_removed_in_doubt(lake, doubt, words):
     assert t.stored() == before
 
 
-@pytest.mark.parametrize("catalog", ["rest", "hive", "folder"])
+@pytest.mark.parametrize("catalog", ["rest", HIVE, "folder"])
 def test_lost_races_leave_no_files(lake, catalog):
     """moto's Glue ignores VersionId, so it cannot decide a race."""
     t = Table(lake, catalog, 0, "PROPERTIES ('commit.manifest.min-count-to-merge' = '2')")

@@ -5,6 +5,7 @@ ROOST_SEED picks the random samples, ROOST_SOAK=1 takes more of them (rounds()).
 """
 
 import base64
+import functools
 import http.client
 import json
 import operator
@@ -36,6 +37,7 @@ def rng(name):
     return random.Random(f"{SEED}/{name}")
 
 
+@functools.cache
 def minio():
     assert "ROOST_WITHOUT_GO" not in os.environ, "a test of make test-quick cannot use MinIO; remove its mark `quick`"
     done = subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], capture_output=True, text=True)

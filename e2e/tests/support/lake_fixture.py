@@ -32,6 +32,12 @@ def properties(values):
     return ", ".join(f"'{name}' = '{value}'" for name, value in values.items())
 
 
+def has_hive_cases(request):
+    """Whether a selected test of this file has the catalog `hive`. The metastore takes seconds of CPU time to start."""
+    cases = [item.callspec.params for item in request.session.items if item.path == request.path and hasattr(item, "callspec")]
+    return any(case.get("catalog") == "hive" for case in cases)
+
+
 class Lake(Faulty):
     def __init__(self, java=False, hive=True, **options):
         self.environment = [NO_METADATA_SERVICE]

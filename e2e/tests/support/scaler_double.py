@@ -30,10 +30,11 @@ def certificates(folder, san="IP:127.0.0.1"):
     def openssl(*args):
         subprocess.run(["openssl", *map(str, args)], check=True, capture_output=True)
 
-    openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / "ca.key", "-out", folder / "ca.pem", "-days", "30",
+    new_key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256")  # An RSA key is slow to generate.
+    openssl("req", "-x509", *new_key, "-nodes", "-keyout", folder / "ca.key", "-out", folder / "ca.pem", "-days", "30",
             "-subj", "/CN=test ca", "-addext", "keyUsage=critical,keyCertSign")
     (folder / "san").write_text(f"subjectAltName={san}\n")
-    openssl("req", "-newkey", "rsa:2048", "-nodes", "-keyout", folder / "fe.key", "-out", folder / "fe.csr", "-subj", "/CN=fe")
+    openssl("req", *new_key, "-nodes", "-keyout", folder / "fe.key", "-out", folder / "fe.csr", "-subj", "/CN=fe")
     (folder / "index.txt").write_text("")
     (folder / "ca.conf").write_text(
         f"[ca]\ndefault_ca=d\n[d]\ndatabase={folder}/index.txt\nrand_serial=yes\nnew_certs_dir={folder}\ndefault_md=sha256\npolicy=p\n"
