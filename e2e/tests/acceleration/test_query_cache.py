@@ -229,6 +229,7 @@ def test_by_default_only_a_costly_query_that_recurs_is_cached(e):
     e.sql("DROP TABLE c.many FORCE")
 
 
+@pytest.mark.long("variants", cases="2")
 @pytest.mark.parametrize("buckets", [1, 2])  # a parameterized plan of one task, and a cached distributed plan
 def test_a_costly_report_is_cached_among_cheap_ones_of_the_same_statement(e, buckets):
     table = f"c.uneven{buckets}"
@@ -244,6 +245,7 @@ def test_a_costly_report_is_cached_among_cheap_ones_of_the_same_statement(e, buc
     e.sql(f"DROP TABLE {table} FORCE")
 
 
+@pytest.mark.long("variants")
 def test_the_first_burst_of_a_report_shares_its_entries(e):
     e.sql("CREATE TABLE c.burst (p INT NOT NULL, k BIGINT) PARTITION BY (p) DISTRIBUTED BY HASH(k) BUCKETS 1")
     e.sql("INSERT INTO c.burst SELECT range % 8, range FROM range(6000000)")

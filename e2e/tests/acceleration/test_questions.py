@@ -50,6 +50,7 @@ def grouping_query(chance):
             f"{chance.choice(['', '', f'HAVING grouping({b}) = 1 OR count(*) > 1'])}")
 
 
+@pytest.mark.long("variants", cases="distributed")
 def test_generated_grouping_sets_agree_with_duckdb(both):
     chance = rng(both.name + "sets")
     assert_all_agree(both, [grouping_query(chance) for _ in range(rounds(12, 300))])
@@ -116,6 +117,7 @@ def pivot(value, columns):
     return ", ".join(f"count(DISTINCT CASE WHEN period = {n % 24} AND units <> {n} THEN {value} END)" for n in range(columns))
 
 
+@pytest.mark.long("variants", cases=r"\w+-(vendor|rest4|count\(\*\), sum)")
 @pytest.mark.parametrize("rest", [
     "side FROM bank GROUP BY side",
     "count(*), sum(amount), avg(units), count(DISTINCT vendor) FROM bank",

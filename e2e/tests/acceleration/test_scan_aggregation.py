@@ -21,7 +21,7 @@ def running_engine():
         yield engine
 
 
-@pytest.mark.long("variants", cases="upserted")
+@pytest.mark.long("variants", cases="upserted|shared")
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
 @pytest.mark.parametrize("table", TABLES)
 def test_generated_stars_agree_with_duckdb(engine, table, schema):

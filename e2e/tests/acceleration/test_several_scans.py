@@ -93,6 +93,7 @@ REPORTS = {
 }
 
 
+@pytest.mark.long("variants", cases="one_node")
 @pytest.mark.parametrize("report", REPORTS)
 def test_each_scan_aggregates(model, report):
     both, (scans, sql) = model[0], REPORTS[report]
@@ -109,6 +110,7 @@ def test_totals_of_other_keys_cannot_fail_a_correlated_subquery(model):
     assert not both.difference(query.format("v * 2"), query.format("v::HUGEINT * 2"))
 
 
+@pytest.mark.long("variants", cases="one_node")
 @pytest.mark.parametrize("having", ["{} > 1", "{} >= 2 AND count(*) > 2", "{} < 2", "{} <= 1 OR max(k) = 7", "{} > 2", "{} = 1"])
 def test_a_search_for_duplicates_agrees_with_duckdb(model, having):
     both = model[0]

@@ -422,6 +422,7 @@ def test_a_lookup_that_fails_only_for_a_build_is_not_repeated_by_each_run(engine
     assert [path for path in paths if path != USED] == ["a value of 'center' joins too many rows"]
 
 
+@pytest.mark.long("limits")
 def test_a_paused_build_leaves_a_lower_memory_limit_to_the_queries(engine):
     """Queries with their own limits share an executor. The build holds 11 MB, since each sum has NULLs and needs 128 bits."""
     both = session(engine, "paused", "auto")

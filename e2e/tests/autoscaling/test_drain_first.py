@@ -174,6 +174,7 @@ def test_the_coldest_idle_node_leaves_after_the_fes_were_told(w):
     wait_until("the status is settled", lambda: "drain" not in w.status()["starRocksCnStatus"], 60)
 
 
+@pytest.mark.long("operator")
 def test_a_cn_serves_through_a_spot_notice_until_its_replacement_has_joined(w, request):
     wait_until("three compute nodes", lambda: len(w.fronts.nodes) == 3 and all(addresses(w).values()), 120)
     before = set(addresses(w))

@@ -79,6 +79,7 @@ def roost(plane, namespace, folder):
         plane.kubectl("delete", "namespace", namespace, "--wait=false")
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("with_keda", [False, True], ids=["operator", "keda"])
 def test_a_declared_close_wakes_an_empty_pool(keda, fe, tmp_path, with_keda):
     namespace, (zone, today) = keda.new_namespace(), noon()

@@ -334,6 +334,7 @@ def cron(n):
                                          "desiredReplicas": str(n)}}
 
 
+@pytest.mark.long("operator")
 @pytest.mark.timeout(STEADY_S + 900)
 def test_the_users_scaled_object_decides(keda, tmp_path):
     """The sample, with a second trigger that asks for more than the scaler may."""
@@ -378,6 +379,7 @@ def test_keda_scales_over_tls_and_without_the_operator_after_a_scale_in(keda, tm
         assert scaler.refused == 0
 
 
+@pytest.mark.long("operator")
 def test_triggers_and_behavior_of_the_resource_apply(keda, tmp_path):
     slowly = {"scaleUp": {"policies": [{"type": "Pods", "value": 2, "periodSeconds": 1800}]}}
     with roost(keda, tmp_path, desired=1, keda={"triggers": [cron(5)], "behavior": slowly}) as (namespace, scaler, _):
@@ -386,6 +388,7 @@ def test_triggers_and_behavior_of_the_resource_apply(keda, tmp_path):
         assert is_steady(keda, namespace, 3, 3)
 
 
+@pytest.mark.long("operator")
 def test_the_operator_scales_while_keda_rejects_a_trigger(keda, tmp_path):
     typo = cron(1)
     typo["metadata"]["start"] = "0 25 * * *"

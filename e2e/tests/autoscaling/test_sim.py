@@ -137,6 +137,7 @@ def of_roost(folder, *flags):
     return means(json.loads((folder / "out.json").read_text()))["roost"]
 
 
+@pytest.mark.long("operator", cases=".*restart")
 @pytest.mark.parametrize("least", [0, 1], ids=["after a boot", "after a restart"])
 @pytest.mark.parametrize("think, needed", [(1, 10), (5, 6), (10, 5)])
 def test_a_crowd_gets_its_nodes_in_one_boot(tmp_path, least, think, needed):

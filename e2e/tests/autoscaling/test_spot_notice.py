@@ -152,7 +152,7 @@ def names(plane, namespace):
     return {p["metadata"]["name"] for p in pods(plane, namespace) if "deletionTimestamp" not in p["metadata"]}
 
 
-@pytest.mark.long("operator", cases="(?!drift)")
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("announce", [taint, event("SpotRebalanceRecommendation")], ids=["drift", "rebalance"])
 def test_a_planned_disruption_loses_no_capacity(placed, announce):
     plane, namespace = placed

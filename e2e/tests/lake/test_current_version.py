@@ -46,6 +46,7 @@ def scalar(cursor, query):
     return cursor.fetchone()[0]
 
 
+@pytest.mark.long("variants", cases="rest")
 @pytest.mark.parametrize("catalog", ["glue", "rest", "folder"])
 def test_cached_plans_and_results_follow_each_commit(lake, catalog):
     name = f"ledger_{catalog}"

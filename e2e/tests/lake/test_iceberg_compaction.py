@@ -122,6 +122,7 @@ def test_values_are_copied_exactly(lake, t):
 
 
 # == other commits ==============================================================================================
+@pytest.mark.long("variants", cases="INSERT|UPDATE")
 @pytest.mark.parametrize(("other", "attempts", "total"), [
     ("INSERT INTO {} VALUES (7, 'a', 100)", 1, 313), ("DELETE FROM {} WHERE k = 1", 2, 203),
     ("UPDATE {} SET v = 0 WHERE k = 2", 2, 192), ("INSERT OVERWRITE {} VALUES (1, 'a', 0)", 2, 182), (COMPACT, 1, 213)])

@@ -49,6 +49,7 @@ STATEMENTS = [
 ]
 
 
+@pytest.mark.long("variants", cases=r"\]")
 @pytest.mark.parametrize("layout", ["", "PARTITION BY (p, bucket(k, 2)) PROPERTIES ('location' = 's3a://lake/s3a/{t}')"])
 def test_statements_agree_with_the_model(lake, t, layout):
     create(lake, t, layout.format(t=t))

@@ -51,6 +51,7 @@ def test_generated_tables_are_read(lake, n):
     lake.same(f"{catalog}.d.read{n} FOR VERSION AS OF {first}", before)
 
 
+@pytest.mark.long("variants", cases=r"[12]\]")
 @pytest.mark.parametrize("n", range(60 if SOAK else 3))
 def test_generated_tables_are_written(lake, n):
     catalog, rng = CATALOGS[n % 3], random.Random(f"{SEED}+{n}")

@@ -90,6 +90,7 @@ def lake(request):
         amazon.shutdown()
 
 
+@pytest.mark.long("variants", cases="instance|profile")
 def test_the_nodes_own_identity(lake):
     lake.catalog("own", FOLDER)
     lake.sql("CREATE DATABASE d")

@@ -97,7 +97,7 @@ def differences(sql, table, conditions, total):
             for where, got, want in zip(conditions, found, expected, strict=True) if got[1:] != want]
 
 
-@pytest.mark.long("variants", cases=r"\d+-(pyarrow|pandas|duckdb)")
+@pytest.mark.long("variants", cases=r"\d+-(pyarrow|pandas|duckdb|polars1)")
 @WRITERS
 def test_filters_find_the_rows_that_were_written(lake, case, writer):
     number, columns, _ = case

@@ -417,6 +417,7 @@ def days_from(start, count, step=1, clock=""):
     return ", ".join(f"'{datetime.date.fromisoformat(start) + datetime.timedelta(i * step)}{clock}'" for i in reversed(range(count)))
 
 
+@pytest.mark.long("variants", cases="shared|hive")
 @pytest.mark.parametrize("kind", KINDS)
 def test_listed_days_become_ranges(both, kind):
     spring = days_from("2025-03-15", 32, clock=" 00:00:00")

@@ -66,6 +66,7 @@ def metrics(table):
                                      bounds(t.file.lower_bounds), bounds(t.file.upper_bounds)) for t in table.scan().plan_files()}
 
 
+@pytest.mark.long("variants", cases="(?!month|bucket)")
 @pytest.mark.parametrize("spec", SPECS)
 def test_an_iceberg_table_equals_its_twin(lake, spec):
     name, by = f"t{SPECS.index(spec)}", spec and f"PARTITION BY ({spec})"

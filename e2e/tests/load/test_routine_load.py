@@ -514,6 +514,7 @@ def test_debezium_changes_match_a_model(engine, kafka, form):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 @pytest.mark.parametrize("clauses", ["", "COLUMNS (k, day, at, amount, twice = k * 2)"])
 def test_debezium_without_a_schema_guesses_no_unit(engine, kafka, clauses):
     job = Job(engine, kafka, "PRIMARY KEY (k)", columns=CHANGED + ", twice INT")
@@ -526,6 +527,7 @@ def test_debezium_without_a_schema_guesses_no_unit(engine, kafka, clauses):
     job.do("STOP")
 
 
+@pytest.mark.long("variants")
 def test_debezium_stores_no_placeholder_of_any_type(engine, kafka):
     job, word = Job(engine, kafka, "PRIMARY KEY (k)", columns="v STRING"), "__debezium_unavailable_value"
     compact = json.JSONEncoder(separators=(",", ":")).encode

@@ -112,6 +112,7 @@ def site(installed):
     installed.shows(READY="True", REASON="Running")
 
 
+@pytest.mark.long("operator")
 def test_refused_credentials(site):
     site.set_secret_key(WRONG_KEY)
     site.shows(READY="False", REASON="CredentialsRefused", FE="1/1", BE="2/2", CN="1/1")

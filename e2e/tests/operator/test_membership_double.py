@@ -85,6 +85,7 @@ def test_starrocks_may_drop_a_drained_backend_itself_and_a_hung_fe_drops_nothing
 
 
 # ---- followers ----
+@pytest.mark.long("operator")
 def test_followers_leave_and_the_majority_stays(w):
     w.create(fe=(3, {}))
     w.settle()
@@ -170,6 +171,7 @@ def behind(w, service):
     return sorted(p["metadata"]["name"] for p in w.get("pods", "-l", selector)["items"])
 
 
+@pytest.mark.long("operator")
 def test_observers_join_without_a_vote_and_change_before_those_that_vote(w):
     w.create(fe=(1, {"observers": 2, "storageVolumes": META}), be=(1, {}))
     w.settle()

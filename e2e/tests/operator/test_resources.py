@@ -120,6 +120,7 @@ def grant(privileges, kind, **more):
     return {"privileges": privileges.split(","), "objectType": kind, **more}
 
 
+@pytest.mark.long("operator")
 def test_the_users_of_the_annotation_are_added_once(site):
     def declare(text):
         site.kubectl("annotate", "--overwrite", "src/c", f"roost.io/users={text}")
@@ -348,6 +349,7 @@ def test_a_declared_database_does_not_block_a_restore(site, tmp_path):
     assert site.engine.scalar("SELECT k FROM shop.t") == 7
 
 
+@pytest.mark.long("operator")
 @pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "snapshot": "mistyped"}])
 def test_a_cluster_accepts_no_client_until_it_is_restored(site, tmp_path):
     back_up_a_lost_shop(tmp_path)

@@ -60,6 +60,7 @@ def test_a_set_waits_for_the_config_map_with_its_data_path(plane, plane_namespac
         assert not plane.there("-n", ns, "sts", "c-fe")
 
 
+@pytest.mark.long("operator", cases="secrets")
 @pytest.mark.parametrize(("field", "mount", "variables"), [
     ("secrets", {"mountPath": "/opt/starrocks/fe/conf/fe.conf", "subPath": "fe.conf"}, []),
     ("secrets", {"mountPath": "/etc/mine"}, [{"name": "CONFIGMAP_MOUNT_PATH", "value": "/etc/mine"}]),

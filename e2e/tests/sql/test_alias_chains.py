@@ -28,6 +28,7 @@ def doubled(first, months=MONTHS):
     return tuple(first * 2**i for i in range(months + 1))
 
 
+@pytest.mark.long("variants", cases=r".*-0\]")
 @pytest.mark.parametrize("seed", [0, 1])
 @pytest.mark.parametrize(("sql", "expected"), [
     (f"SELECT {chain('v')} FROM t WHERE k > 4 ORDER BY k DESC", [doubled(60), doubled(50)]),

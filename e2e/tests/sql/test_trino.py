@@ -80,6 +80,7 @@ def differing(cursor, query, group, answers):
     return {case.text for case in found}
 
 
+@pytest.mark.long("variants", cases="(?!2)")
 @pytest.mark.parametrize("part", range(PARTS))
 def test_expressions_have_trinos_values_on_constants_and_on_columns(engine, part):
     answers = {case.text: json.loads(line, parse_float=decimal.Decimal)
@@ -166,6 +167,7 @@ def matches_of(pattern, text):
         at = match.end() + (not match.group())
 
 
+@pytest.mark.long("variants")
 def test_random_patterns_match_as_in_a_model_or_fail(engine):
     rng, answered = random.Random(113), {"literal": 0, "column": 0}
     texts = ["", "\n", "a1\n", "a\n1\n", "ä a\v1\n\n", "aa, 11"]

@@ -259,6 +259,7 @@ def alike(got, want, op):
     return same(float(got) if isinstance(want, float) else D(got) if isinstance(want, D) else got, want)
 
 
+@pytest.mark.long("variants", cases=r"[tsh]\]")
 @pytest.mark.parametrize("kind", [*WHOLE, "r", "c"])
 def test_arithmetic_of_border_values(engine, kind):
     others = [k for k in (*WHOLE, "r", "c") if {kind, k} != {"h", "c"}]  # of a LARGEINT no decimal holds every value

@@ -17,6 +17,7 @@ def both():
         yield b
 
 
+@pytest.mark.long("variants", cases="30")
 @pytest.mark.parametrize("table", ["on_one", "on_two"])
 @pytest.mark.parametrize("counts", [16, 17, 30])
 def test_many_distinct_counts_need_no_joins(both, table, counts):

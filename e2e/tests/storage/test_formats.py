@@ -9,7 +9,7 @@ from formats_fixture import CSV, Kept, in_own_network
 from format_samples import FORMATS, lost
 
 
-@pytest.mark.long("variants", cases="(?!1-log|(18|20|21)-snapshot)")
+@pytest.mark.long("variants", cases="(?!1-log|(20|21)-snapshot)")
 @pytest.mark.parametrize("catalog", ["log", "snapshot"])
 @pytest.mark.parametrize("folder", FORMATS, ids=lambda folder: folder.name)
 def test_engine_data(folder, catalog):

@@ -134,6 +134,7 @@ def test_numbers_are_rounded_and_counted_as_by_a_query(engine, db):
     assert twins.both("SELECT * FROM {t}")[0] == 2000
 
 
+@pytest.mark.long("variants", cases="(?!duplicate|primary|aggregate)")
 @pytest.mark.parametrize("kind", TABLES)
 def test_each_kind_of_table_ends_with_the_same_rows(engine, kind):
     twins, chance = Twins(engine, TABLES[kind], "glue.d" if kind == "iceberg" else "d"), rng(kind)

@@ -96,6 +96,7 @@ def test_a_killed_write_fails_the_commit(engine, sql):
     assert engine.sql("SELECT count(*) FROM d.t") == ((0,),)
 
 
+@pytest.mark.long("limits")
 def test_writes_wait_for_a_cn_only_when_the_transaction_is_nearly_full(engine, sql):
     def insert(keys):
         for k in keys:

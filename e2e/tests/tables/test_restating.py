@@ -50,6 +50,7 @@ def random_merge(rng, round_number):
     return f"MERGE INTO {{}} AS t USING {source} ON t.k = s.k AND t.period = s.period AND t.period = {period} " + " ".join(clauses)
 
 
+@pytest.mark.long("variants", cases="own.(unique|aggregate)")
 def test_unmatched_rows_change_as_in_the_model(lake, table):
     model, rng = duckdb.connect(), random.Random(7)
     model.execute(f"CREATE TABLE m {COLUMNS.format('')}; {FILL.format('m')}")

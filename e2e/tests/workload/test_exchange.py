@@ -205,6 +205,7 @@ def test_the_second_key_stands_in(engine):
     assert retries(profile) == [0, 0, 0] and profile["cost"]["puts"] == 2 * NODES
 
 
+@pytest.mark.long("variants")
 def test_auto_takes_the_bucket_for_long_queries_and_spot_machines(engine):
     def stored(*variables, sql=SHUFFLE):
         return engine.run(sql, "exchange_medium = 'auto'", *variables)["stages"][0]["stored"]
@@ -229,6 +230,7 @@ def test_a_goal_chooses_the_tasks(engine):
     assert any(f" {NODES} PUT" in line for line, in engine.sql(f"ANALYZE PROFILE FROM '{fast['query_id']}'"))
 
 
+@pytest.mark.long("variants")
 def test_a_budget_starts_from_the_nodes_of_its_own_last_run(engine):
     sql, direct = "SELECT max(md5(repeat(v, 20))) FROM t", "exchange_medium = 'direct'"
     engine.run(sql, direct)

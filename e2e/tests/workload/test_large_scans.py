@@ -172,6 +172,7 @@ def test_the_previous_owner_serves_reports_while_a_new_cn_downloads():
         assert engine.run(table.report("trial", 16)).tasks == 2 + 1
 
 
+@pytest.mark.long("limits")
 def test_long_queries_do_not_keep_a_new_cn_idle():
     with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 6") as engine, ThreadPoolExecutor(11) as pool:
         warm_journal(engine)
