@@ -136,3 +136,23 @@ def test_an_invalid_text_fails(lake, table, column, value):
     for rows in (f"VALUES ({value})", f"VALUES ({value}), (NULL)", f"SELECT {value}"):
         lake.refused(f"INSERT INTO glue.d.{table.name()[-1]} ({column}) {rows}", f"Incorrect value for column {column}",
                      init_command=f"SET time_zone = '{ZONE}'")
+
+
+def test_zone_names(lake, table):
+    texts = {"2026-03-01 10:00:00 America/New_York": "15:00", "2026-07-01 12:30:00 America/Lima": "17:30",
+             "2026-03-01 10:00:00 UTC": "10:00", "2026-07-01 14:00:00.5 america/new_york": "18:00",
+             "2026-07-01 3:00:00 PM Europe/Berlin": "13:00"}
+    rows = ", ".join(f"({k}, '{text}', ['{text}'])" for k, text in enumerate(texts))
+    write(lake, table, f"INSERT INTO # (k, t, l) VALUES {rows}", "Asia/Tokyo")
+    assert stored(table, lambda row: {f"{row['t']:%R}", f"{row['l'][0]:%R}"}) == {k: {utc} for k, utc in enumerate(texts.values())}
+    name = f"glue.d.{table.name()[-1]}"
+    assert lake.sql(f"SELECT k FROM {name} WHERE t = '{next(iter(texts))}'") == ((0,),)
+    for suffix in "CST", "Europe/Nowhere":
+        lake.refused(f"INSERT INTO {name} (t) VALUES ('2026-03-01 10:00:00 {suffix}')", "Incorrect value for column t")
+
+
+def test_several_unnested_arrays(lake, table):
+    write(lake, table, f"INSERT INTO # (k, l) VALUES (1, ['{TEXTS[1]}', '{TEXTS[2]}'])")
+    query = f"SELECT n, unix_timestamp(a), unix_timestamp(b) FROM glue.d.{table.name()[-1]}, unnest(l, [1, 2, 3], l) u (a, n, b) ORDER BY n"
+    first, second = (int(instants()[k].timestamp()) for k in (1, 2))
+    assert lake.sql(query, init_command=f"SET time_zone = '{ZONE}'") == ((1, first, first), (2, second, second), (3, None, None))

@@ -4,6 +4,7 @@
 
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
+#include "lib/data/zone.h"
 
 enum { SHORT_DIGITS = 18, EXPONENT_MAX = 100000 };
 #define HOUR_US 3600000000LL
@@ -230,7 +231,16 @@ static bool read_offset(struct str s, int *ret)
 	return true;
 }
 
-enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret)
+/* The AM in America/Lima is not a word. */
+static bool take_word(struct str *s, const char *word)
+{
+	const size_t n = strlen(word);
+	return !(s->len > n && isalpha((unsigned char)s->p[n])) && take(s, word);
+}
+
+/* Sets *ret_rest to a suffix that is no offset. */
+static enum types_fit read_timestamp(struct str text, struct types_timestamp *ret,
+                                     struct str *ret_rest)
 {
 	bool nanos = false;
 	*ret = (struct types_timestamp){ 0 };
@@ -243,9 +253,35 @@ enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret)
 		return TYPES_INVALID;
 	(void)take(&suffix, "\xe2\x80\xaf"); /* ICU puts a narrow no-break space before AM and PM */
 	const bool pm = take(&suffix, "PM") || take(&suffix, "P.M.");
-	if ((pm || take(&suffix, "AM") || take(&suffix, "A.M.")) &&
+	if ((pm || take_word(&suffix, "AM") || take(&suffix, "A.M.")) &&
 	    !types_time_in_half_day(pm, &ret->micros))
 		return TYPES_INVALID;
 	ret->zoned = read_offset(str_trim(suffix), &ret->offset);
-	return nanos || (suffix.len && !ret->zoned) ? TYPES_TRUNCATED : TYPES_EXACT;
+	if (!ret->zoned)
+		*ret_rest = str_trim(suffix);
+	return nanos ? TYPES_TRUNCATED : TYPES_EXACT;
+}
+
+enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret)
+{
+	struct str rest = { 0 };
+	const enum types_fit fit = read_timestamp(text, ret, &rest);
+	return rest.len ? TYPES_TRUNCATED : fit;
+}
+
+enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret)
+{
+	enum { SECOND_US = 1000000 };
+	struct str rest = { 0 };
+	struct data_zone zone;
+	const enum types_fit fit = read_timestamp(text, ret, &rest);
+	if (!rest.len)
+		return fit;
+	int64_t utc = ret->micros;
+	if (!memchr(rest.p, '/', rest.len) || !data_zone_find(rest, &zone) ||
+	    !data_zone_convert(&zone, &(struct data_zone){ 0 }, &utc))
+		return TYPES_INVALID;
+	ret->zoned = true;
+	ret->offset = (int)((ret->micros - utc) / SECOND_US);
+	return fit;
 }

@@ -22,5 +22,8 @@ struct types_timestamp {
 };
 /* The formats of types_time_of(), optionally followed by AM or PM and by Z, UTC or an offset. Any other suffix is truncated. */
 enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret);
+/* Also reads a region's name, such as America/New_York, as its offset at that time. Any other suffix is invalid, because it may be
+ * an ambiguous abbreviation such as CST. */
+enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret);
 
 #endif

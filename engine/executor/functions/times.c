@@ -74,19 +74,19 @@ static inline bool shift_zone(vectors v, idx_t at, struct recent *zones, int64_t
 }
 VECTORIZE(shift_zone)
 
-/* Like shift_zone for a time's text, whose own offset overrides the first zone. An invalid text or an unknown zone gives NULL. */
+/* Like shift_zone for a time's text, whose own zone overrides the first zone. An invalid text or an unknown zone gives NULL. */
 static inline bool shift_text(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
 	const struct data_zone *from = zone_at(&v[1], at, &zones[0]),
 			       *to = zone_at(&v[2], at, &zones[1]);
-	const struct str text = duck_text_at(v, at);
 	struct types_timestamp time;
-	const enum types_fit fit = types_fit_timestamp(text, &time);
+	if (types_fit_instant(duck_text_at(v, at), &time) == TYPES_INVALID)
+		return false;
 	*ret = time.micros;
 	if (time.zoned)
 		return to &&
 		       data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, ret);
-	if (!from || !to || (fit != TYPES_EXACT && !types_time_of(text, ret)))
+	if (!from || !to)
 		return false;
 	return (from->history == to->history && from->offset == to->offset) ||
 	       data_zone_convert(from, to, ret);

@@ -37,29 +37,54 @@ bool bind_instant_array_call(struct instants *in, json_t *call)
 
 struct unnested {
 	const char *alias;
-	json_t *converted; /* The column as an instant, which a shared node may hold already. */
+	int64_t position; /* Several arrays are the fields of one column, from 1. It is 0 for a single array. */
+	json_t *converted; /* The element as an instant, which a shared node may hold already. */
 };
+
+static bool is_element(const struct unnested *u, const json_t *node)
+{
+	const char *relation = NULL, *column = NULL;
+	int64_t position = 0;
+	if (data_is(node, "function_name", "struct_extract") &&
+	    ast_int(ast_argument(node, 1), &position))
+		node = ast_argument(node, 0);
+	return position == u->position && ast_column(node, &relation, &column) &&
+	       strcmp(relation, u->alias) == 0;
+}
 
 static json_t *convert_reference(void *unnested, json_t *node)
 {
 	const struct unnested *u = unnested;
-	const char *relation = NULL, *column = NULL;
 	if (json_equal(json_object_get(node, "arguments"),
 	               json_object_get(u->converted, "arguments")))
 		return json_incref(node);
-	if (!ast_column(node, &relation, &column) || strcmp(relation, u->alias) != 0)
+	if (!is_element(u, node))
 		return NULL;
 	return ast_alias(json_deep_copy(u->converted), ast_str(node, "alias"));
+}
+
+static void convert_references(struct instants *in, const char *alias, int64_t position)
+{
+	json_t *element = ast_new_column(alias, "c0");
+	if (position)
+		element = ast_new_call2("struct_extract", element, ast_new_int(position));
+	_cleanup_json_ json_t *converted = bind_instant_from_utc(in, element);
+	ast_replace(in->q->node, convert_reference,
+	            &(struct unnested){ alias, position, converted });
 }
 
 void bind_instant_unnest(struct instants *in, const json_t *ref)
 {
 	json_t *call = json_object_get(ref, "function");
-	if (!data_is(call, "function_name", "unnest") ||
-	    !is_array_of_instants(in, ast_argument(call, 0)))
+	if (!data_is(call, "function_name", "unnest"))
 		return;
-	bind_instant_argument_to_utc(in, call, 0);
-	const char *alias = ast_str(ref, "alias");
-	_cleanup_json_ json_t *converted = bind_instant_from_utc(in, ast_new_column(alias, "c0"));
-	ast_replace(in->q->node, convert_reference, &(struct unnested){ alias, converted });
+	const bool is_zipped = data_is(ast_argument(call, 0), "function_name", "list_zip");
+	if (is_zipped)
+		call = ast_argument(call, 0);
+	for (size_t i = 0; i < ast_arg_count(call); i++) {
+		if (!is_array_of_instants(in, ast_argument(call, i)))
+			continue;
+		bind_instant_argument_to_utc(in, call, i);
+		convert_references(in, ast_str(ref, "alias"), is_zipped ? (int64_t)i + 1 : 0);
+	}
 }

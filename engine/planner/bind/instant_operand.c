@@ -59,8 +59,7 @@ bool bind_instant_is_repeated(const struct instants *in, json_t *e)
 
 static bool has_offset(const json_t *e, struct types_timestamp *ret)
 {
-	return text_of(e).len && types_fit_timestamp(text_of(e), ret) != TYPES_INVALID &&
-	       ret->zoned;
+	return text_of(e).len && types_fit_instant(text_of(e), ret) != TYPES_INVALID && ret->zoned;
 }
 
 /* Returns the seconds since 1970 that e shows as a time of the session's named zone, or NULL. */
