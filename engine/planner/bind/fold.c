@@ -310,22 +310,42 @@ bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct 
 	return true;
 }
 
+static json_t *replace_word(json_t *text, const char *word, const char *number)
+{
+	autofree char *pattern = xasprintf("(?i)^\\s*%s\\s*$", word);
+	return ast_new_function(
+		"regexp_replace",
+		json_pack("[o,o,o]", text, ast_new_string(pattern), ast_new_string(number)));
+}
+
+void bind_read_truth(json_t *e, struct types_type *type, struct types_type other)
+{
+	const char *text = plan_constant(e, "STRING");
+	bool truth = false;
+	if (type->kind != TYPES_VARCHAR || other.kind != TYPES_BOOLEAN)
+		return;
+	if (!text) {
+		json_t *given = ast_alias(json_copy(e), "");
+		plan_become(e, replace_word(replace_word(given, "true", "1"), "false", "0"));
+	} else if (!types_real_of(str_of(text), &(double){ 0 }) &&
+	           types_bool_of(str_of(text), &truth)) {
+		plan_become(e, ast_new_cast(ast_new_int(truth), "BOOLEAN"));
+		*type = other;
+	}
+}
+
 void bind_take_type(json_t *e, struct types_type *type, struct types_type other)
 {
 	const char *text = plan_constant(e, "STRING");
 	char shown[TYPES_TIME_TEXT];
 	__int128 whole;
 	int64_t micros;
-	bool truth = false;
-	if (!text)
-		return;
-	/* The common type of a string and a BOOLEAN is DOUBLE, in which 'true' is NULL. */
-	if (other.kind == TYPES_BOOLEAN && !types_real_of(str_of(text), &(double){ 0 }) &&
-	    types_bool_of(str_of(text), &truth)) {
-		plan_become(e, ast_new_cast(ast_new_int(truth), "BOOLEAN"));
-		*type = other;
+	if (other.kind == TYPES_BOOLEAN) {
+		bind_read_truth(e, type, other);
 		return;
 	}
+	if (!text)
+		return;
 	if (types_is_integer(other) && types_integer_of(str_of(text), &whole) &&
 	    whole >= INT64_MIN && whole <= INT64_MAX) {
 		plan_become(e, ast_new_int((int64_t)whole));

@@ -29,8 +29,11 @@ void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t
 json_t *bind_moment_text(const json_t *e, const json_t *parameters);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
 bool bind_has_nullable_constant(const json_t *select);
+/* A string and a BOOLEAN are compared as DOUBLEs, in which 'true' is NULL. So if e is such a string, its 'true' and 'false' become 1 and
+ * 0. A literal may become a BOOLEAN. */
+void bind_read_truth(json_t *e, struct types_type *type, struct types_type other);
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
- * compare its column as it is. */
+ * compare its column as it is. It includes bind_read_truth(). */
 void bind_take_type(json_t *e, struct types_type *type, struct types_type other);
 
 #endif

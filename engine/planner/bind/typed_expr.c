@@ -236,6 +236,16 @@ static void fold_mixed(struct typed *t, json_t **items, struct types_type *types
 			bind_take_type(items[i], &types[i], types[0]);
 }
 
+/* If a string is sought among BOOLEANs, all strings of the list are compared as numbers. */
+static void read_truths(json_t **items, struct types_type *types, size_t n)
+{
+	bool has_boolean = false;
+	for (size_t i = 1; types[0].kind == TYPES_VARCHAR && i < n; i++)
+		has_boolean |= types[i].kind == TYPES_BOOLEAN;
+	for (size_t i = 0; has_boolean && i < n; i++)
+		bind_read_truth(items[i], &types[i], types_of(TYPES_BOOLEAN));
+}
+
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
 static int members(struct typed *t, enum types_use use, json_t **items, size_t n,
                    struct types_type *ret)
@@ -264,6 +274,7 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		bind_typed_warn(t, items[i], types[i], types[0]);
 		bind_take_type(items[i], &types[i], types[0]);
 	}
+	read_truths(items, types, n);
 	if (!t->keeps_constants && !folds(t))
 		fold_mixed(t, items, types, n);
 	if (!bind_typed_common(t, use, types, n, &common))

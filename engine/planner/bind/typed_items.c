@@ -351,7 +351,7 @@ static void compare_with_items(struct typed *t, json_t *e, struct types_type *ty
 	t->place = TYPED_COMPARED;
 	bind_typed_warn(t, e, *type, item);
 	t->place = place;
-	if (types_is_time(item))
+	if (types_is_time(item) || item.kind == TYPES_BOOLEAN)
 		bind_take_type(e, type, item);
 	if (types_is_time(*type))
 		plan_convert(e, types_of(TYPES_VARCHAR), *type);

@@ -6,6 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/derived.h"
+#include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
 #include "engine/planner/bind/typed_standard.h"
@@ -48,6 +49,12 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		bind_typed_warn(t, operand, x, y);
 		if (y.kind == TYPES_VARCHAR || types_is_time(y))
 			check_selected(t, node, i, y, x);
+		if (x.kind == TYPES_BOOLEAN && y.kind == TYPES_VARCHAR) {
+			bind_read_truth(json_array_get(bind_typed_outputs(t, node, row->n), i),
+			                &row->v[i], x);
+			y = row->v[i];
+		}
+		bind_read_truth(operand, &x, y);
 		if (!tuple && use == TYPES_ORDER &&
 		    bind_time_order_subquery_with_strings(t, left, x, node, row))
 			return 0;
