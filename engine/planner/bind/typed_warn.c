@@ -20,7 +20,7 @@
 #include "lib/data/json.h"
 
 enum { WARNINGS_MAX = 64, QUOTED_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
-enum { COMPUTED_MAX = 16, NODES_MAX = 512, SOURCES_MAX = 8, INLINED_MAX = 64 };
+enum { COMPUTED_MAX = 16, NODES_MAX = 512, SOURCES_MAX = 8, INLINED_MAX = 64, LISTED_MAX = 64 };
 
 #define IS_TRUE "(x) -> x"
 #define IS_FALSE "(x) -> NOT x"
@@ -296,6 +296,83 @@ static char *failed_literal(struct typed *t, json_t *failure)
 	return t->catalog->compute(t->catalog->files_arg, owned);
 }
 
+struct varying {
+	const struct typed *typed;
+	json_t *column;
+	const json_t *literal;
+};
+
+static int stop_at_varying_column(void *varying, json_t *node, struct err *err)
+{
+	struct varying *v = varying;
+	(void)err;
+	if (ast_is(node, "SUBQUERY"))
+		return AST_SKIP;
+	if (json_array_size(json_object_get(node, "column_names")) < 2)
+		return 0;
+	_cleanup_json_ json_t *constant = as_constant(v->typed, node);
+	v->column = constant ? NULL : node;
+	return -!constant;
+}
+
+static json_t *literal_for_column(void *varying, json_t *node)
+{
+	const struct varying *v = varying;
+	return json_equal(json_object_get(node, "column_names"),
+	                  json_object_get(v->column, "column_names"))
+	               ? ast_alias(json_deep_copy(v->literal), "")
+	               : NULL;
+}
+
+/* Returns a new array of the date literals that define a column. It is empty if its strings are short or differ in length, as in a list
+ * of settings of which a filter chooses the date. */
+static json_t *listed_dates(const struct typed *t, json_t *column)
+{
+	_cleanup_json_ json_t *definitions = json_pack("[O]", column);
+	json_t *dates = json_array();
+	const char *previous = NULL;
+	add_all_definitions(t, definitions);
+	DATA_EACH(definition, definitions) {
+		const char *text = plan_constant(definition, "STRING");
+		if (!text)
+			continue;
+		if (strlen(text) < strlen("yyyymmdd") ||
+		    (previous && strlen(text) != strlen(previous))) {
+			(void)json_array_clear(dates);
+			break;
+		}
+		previous = text;
+		if (ast_date_literal(definition) && json_array_size(dates) < LISTED_MAX)
+			(void)json_array_append(dates, definition);
+	}
+	return dates;
+}
+
+/* Appends the failure of a time whose columns and subqueries provide constants. Returns false for any other time. */
+static bool add_constant_failure(const struct typed *t, const json_t *time, json_t *failures)
+{
+	_cleanup_json_ json_t *constant = as_constant(t, time);
+	if (constant)
+		(void)json_array_append_new(failures, failure_of(constant, NULL, false));
+	return constant != NULL;
+}
+
+/* Appends the failures of a time that converts a column, one for each date that is listed for it. */
+static void add_listed_failures(const struct typed *t, json_t *time, json_t *failures)
+{
+	struct varying v = { .typed = t };
+	if (ast_walk(time, stop_at_varying_column, &v, NULL) >= 0)
+		return;
+	_cleanup_json_ json_t *dates = listed_dates(t, v.column);
+	DATA_EACH(date, dates) {
+		_cleanup_json_ json_t *holder = json_pack("[o]", bind_without_checks(time));
+		v.literal = date;
+		ast_replace(holder, literal_for_column, &v);
+		if (!add_constant_failure(t, json_array_get(holder, 0), failures))
+			return;
+	}
+}
+
 /* Returns the literal on which one of the definitions fails as a new string, or NULL. e is the compared expression itself, or NULL. All
  * constants share one computation, so that the limit does not end the search within a list of periods. */
 static char *unparsed_date(struct typed *t, const json_t *e, const json_t *definitions)
@@ -306,14 +383,11 @@ static char *unparsed_date(struct typed *t, const json_t *e, const json_t *defin
 			failed_literal(t, bind_typed_search_packed(t, value, failure_of_template));
 		if (literal)
 			return literal;
-		if (is_computable(t, value)) {
+		if (is_computable(t, value))
 			(void)json_array_append_new(failures, failure_of(value, NULL, value == e));
-		} else if (may_have_invalid_time(t) && passes_null(value)) {
-			_cleanup_json_ json_t *constant = as_constant(t, value);
-			if (constant)
-				(void)json_array_append_new(failures,
-				                            failure_of(constant, NULL, false));
-		}
+		else if (may_have_invalid_time(t) && passes_null(value) &&
+		         !add_constant_failure(t, value, failures))
+			add_listed_failures(t, value, failures);
 	}
 	if (!json_array_size(failures))
 		return NULL;
