@@ -9,6 +9,12 @@ const struct meta_table *meta_staging(struct meta *m, const struct meta_table *t
 	return meta_table(m, t->db, name);
 }
 
+bool meta_has_temporary_partitions(struct meta *m, const struct meta_table *t)
+{
+	const struct meta_table *staging = meta_staging(m, t);
+	return staging && staging->partitions->n;
+}
+
 int64_t meta_staging_owner_id(const struct meta_table *staging)
 {
 	int64_t id = 0;

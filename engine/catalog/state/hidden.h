@@ -29,6 +29,7 @@ static inline char *meta_staging_name(int64_t table)
 /* Under the read lock. The table that holds t's temporary partitions, and the reverse; else NULL. */
 const struct meta_table *meta_staging(struct meta *m, const struct meta_table *t);
 const struct meta_table *meta_staging_owner(struct meta *m, const struct meta_table *staging);
+bool meta_has_temporary_partitions(struct meta *m, const struct meta_table *t);
 int64_t meta_staging_owner_id(const struct meta_table *staging); /* or 0 */
 /* Whether files of staging, which may be NULL, can become t's. */
 bool meta_staging_fits(const struct meta_table *t, const struct meta_table *staging);

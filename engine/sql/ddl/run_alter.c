@@ -229,8 +229,7 @@ static int compile_steps(struct alter *a)
 	meta_rdlock(a->s->server->meta);
 	const struct meta_table *t = sql_show_find(a->s, a->db, a->name, a->err);
 	_cleanup_json_ json_t *definition = t ? meta_table_definition(t) : NULL;
-	const struct meta_table *staging = t ? meta_staging(a->s->server->meta, t) : NULL;
-	bool staged = staging && staging->partitions->n;
+	const bool staged = t && meta_has_temporary_partitions(a->s->server->meta, t);
 	meta_rdunlock(a->s->server->meta);
 	json_t *columns = json_object_get(definition, "columns");
 	int rc = t ? 0 : a->err->code;

@@ -4,6 +4,7 @@
 #include "engine/catalog/state/access/identity.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/apply/guard.h"
+#include "engine/catalog/state/hidden.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/planner/bind/policy.h"
 #include "engine/sql/query/external/identity.h"
@@ -90,14 +91,18 @@ int sql_new_name_check(struct sql_session *s, const char *db, const char *table,
 	meta_rdlock(s->server->meta);
 	const struct meta_table *t = meta_table(s->server->meta, db, table);
 	const int64_t id = t ? t->id : 0;
+	const bool staged = t && meta_has_temporary_partitions(s->server->meta, t);
 	if (t)
 		json_array_append_new(data_member(payload, "unwritten", JSON_ARRAY),
 		                      meta_guard_unwritten(t));
 	meta_rdunlock(s->server->meta);
-	/* The probe cannot read those rows, and they would commit under the new name. */
+	/* The probe cannot read uncommitted rows or temporary partitions, which would follow the table to the new name. */
 	if (has_uncommitted_writes(s->server->meta, id))
 		return sql_policy_deny(json_array_get(gained, 0), "move uncommitted rows to", name,
 		                       err);
+	if (staged)
+		return sql_policy_deny(json_array_get(gained, 0), "move temporary partitions to",
+		                       name, err);
 	const struct sql_source sources[] = { { ROWS, id, all_rows, NULL }, { 0 } };
 	s->changes_db = db;
 	s->changes_table = ROWS;
