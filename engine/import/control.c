@@ -217,7 +217,13 @@ static void report_parquet_totals(struct import *im, const struct import_input *
 	const size_t n = in->totals.n;
 	for (size_t i = 0; i < MIN(n, LISTED_TOTALS_MAX); i++)
 		(void)buf_addf(&rows, "%s%lld", i ? ", " : "", (long long)in->totals.v[i]);
-	if (n)
+	if (n && in->may_be_journal)
+		import_problem(
+			im, NULL,
+			"%s: %zu rows may be subtotals or journal lines: rows %s%s; --totals keep "
+			"loads every row, so remove them from the file only if they are subtotals",
+			in->name, n, buf_cstr(&rows), n > LISTED_TOTALS_MAX ? " and others" : "");
+	else if (n)
 		import_problem(im, NULL,
 		               "%s: %zu row%s like a total of other rows: %s %s%s; " PARQUET_REMEDY,
 		               in->name, n, n == 1 ? " looks" : "s look", n == 1 ? "row" : "rows",

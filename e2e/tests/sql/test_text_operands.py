@@ -1,0 +1,69 @@
+"""Strings beside BOOLEANs and dates, and the rows that a new name would leave unchecked."""
+import duckdb
+import pymysql
+import pytest
+from cli_fixture import roost
+from engine_fixture import Engine
+
+PERIODS = "WITH p (n, z) AS (VALUES (1, '{}'), (2, '{}')) "
+DAYS = "SELECT count(*) FROM d.t WHERE "
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=1, cn=0) as e:
+        for statement in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, b BOOLEAN, s STRING, day DATE)",
+                          """INSERT INTO d.t VALUES (1, true, 'true', '2026-03-01'), (2, false, ' FALSE', '2026-04-01'),
+                             (3, true, '1', NULL), (4, true, 'false', NULL), (5, false, NULL, NULL)"""):
+            e.sql(statement)
+        yield e
+
+
+@pytest.mark.parametrize(("condition", "keys"), [
+    ("b = s", [1, 2, 3]), ("s <> b", [4]), ("b > s", [4]), ("b IN (s, NULL)", [1, 2, 3]), ("s IN (b, 'false')", [1, 2, 3, 4]),
+    ("'true' IN (b)", [1, 3, 4]), ("s BETWEEN b AND b", [1, 2, 3]), ("s = true", [1, 3]), ("CASE b WHEN s THEN true END", [1, 2, 3]),
+    ("b = (WITH p AS (SELECT 'false' AS z) SELECT z FROM p)", [2, 5]), ("b IN (SELECT 'false')", [2, 5]),
+    ("b IN (SELECT max(s) FROM d.t)", [1, 3, 4]), ("(k, s) IN (SELECT k, b FROM d.t)", [1, 2, 3]),
+    ("(k, b) IN (SELECT k, s FROM d.t)", [1, 2, 3]), ("k = 1 AND 'true' IN (SELECT b FROM d.t)", [1]),
+    ("array_contains([b], 'true')", [1, 3, 4])])
+def test_a_string_beside_a_boolean(engine, condition, keys):
+    assert [k for k, in engine.sql(f"SELECT k FROM d.t WHERE {condition} ORDER BY k")] == keys
+
+
+@pytest.mark.parametrize(("query", "form"), [
+    (DAYS + "day <= (SELECT CAST(z AS DATE) FROM p WHERE n = 2)", "2026-{month}-{day}"),
+    (DAYS + "day <= (SELECT max(str_to_date(z, '%d.%m.%Y')) FROM p)", "{day}.{month}.2026"),
+    (", q AS (SELECT n, CAST(z AS DATE) AS y FROM p) SELECT count(*) FROM d.t, q WHERE day <= y AND n = 2", "2026-{month}-{day}")])
+def test_an_invalid_date_among_converted_strings(engine, query, form):
+    march, valid, invalid = (form.format(month=month, day=day) for month, day in (("03", 31), ("04", 30), ("04", 31)))
+    assert engine.sql(PERIODS.format(march, valid) + query) == ((2,),)
+    with pytest.raises(pymysql.MySQLError, match=f"1525.*{invalid}"):
+        engine.sql(PERIODS.format(march, invalid) + query)
+
+
+@pytest.mark.parametrize(("other", "cast"), [("1000", "CAST"), ("40010000", "CAST"), ("2026-04-31", "TRY_CAST")])
+def test_other_strings_may_stand_beside_a_date(engine, other, cast):
+    assert engine.sql(PERIODS.format(other, "2026-04-30") + DAYS + f"day <= (SELECT {cast}(z AS DATE) FROM p WHERE n = 2)") == ((2,),)
+
+
+def test_temporary_partitions_cannot_take_a_protected_name(engine):
+    for statement in ("CREATE USER owner", "GRANT ALL ON DATABASE d TO owner", "GRANT ALL ON ALL TABLES IN DATABASE d TO owner",
+                      "CREATE ROW ACCESS POLICY d.german AS (e STRING) RETURNS BOOLEAN -> e = 'DE' OR is_role_in_session('root')",
+                      "CREATE TABLE d.ledger (id INT, entity STRING)", "ALTER TABLE d.ledger ADD ROW ACCESS POLICY d.german ON (entity)",
+                      "CREATE TABLE d.own (id INT, entity STRING) PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN ('9'))",
+                      "ALTER TABLE d.own ADD TEMPORARY PARTITION tp VALUES LESS THAN ('9')",
+                      "INSERT INTO d.own TEMPORARY PARTITION (tp) VALUES (1, 'FR')"):
+        engine.sql(statement)
+    for swap in "ALTER TABLE d.own SWAP WITH ledger", "ALTER TABLE d.ledger SWAP WITH own":
+        with pytest.raises(pymysql.MySQLError, match=r"1142.*cannot move temporary partitions"):
+            engine.sql(swap, user="owner")
+    engine.sql("ALTER TABLE d.own DROP TEMPORARY PARTITION tp", user="owner")
+    engine.sql("ALTER TABLE d.own SWAP WITH ledger", user="owner")
+
+
+def test_the_lines_of_a_parquet_journal_are_not_called_totals(engine, tmp_path):
+    duckdb.execute(f"""COPY (SELECT 'J' || i AS entry, account, text, (i * i * i * 104729 % 1000003 / 100)::DECIMAL(9, 2) AS net
+                       FROM range(3, 12) t (i), (VALUES ('Costs', 'Invoice'), ('Bank', NULL)) v (account, text)
+                       ORDER BY i, account DESC) TO '{tmp_path}/a.parquet'""")
+    output = roost(engine, "load", "--dry-run", tmp_path / "a.parquet", "d.journal", status=1)
+    assert "9 rows may be subtotals or journal lines: rows 2, 4," in output and "--totals keep loads every row" in output
