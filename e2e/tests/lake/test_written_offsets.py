@@ -75,6 +75,7 @@ WRITES = {
 }
 
 
+@pytest.mark.long("variants", cases=r".*\+09:00")
 @pytest.mark.parametrize("zone", [ZONE, "+09:00"])
 @pytest.mark.parametrize("way", WRITES)
 def test_statements(lake, table, way, zone):
@@ -83,6 +84,7 @@ def test_statements(lake, table, way, zone):
     assert {task.file.partition[0] for task in table.scan().plan_files()} >= {t.timestamp() // 86400 for t in instants(zone).values()}
 
 
+@pytest.mark.long("variants", cases="UTC")
 @pytest.mark.parametrize(("way", "settings"), [
     ("merge", "enable_insert_strict = false"), ("short", "sql_dialect = 'trino'"), ("long", "sql_mode = 'STANDARD_SQL'"),
     ("coalesce literal", "sql_mode = 'STANDARD_SQL'"), ("union", "sql_mode = 'STANDARD_SQL'")])
