@@ -144,6 +144,8 @@ def compared(a, x, b, y, order):
         return None
     if a == b:
         pass
+    elif kinds == {"b", "x"}:
+        x, y = (cast({"true": True, "false": False}.get(text(v).strip().lower(), v), "r") for v in (x, y))
     elif "x" in kinds and kinds & exact:
         precision, scale = (12, 2) if "c" in kinds else (38, 9)
         x, y = (cast(v, "r") for v in (x, y)) if order else (cast(v, "c", precision, scale) for v in (x, y))
