@@ -58,8 +58,8 @@ else
 BRANCH_PROTECTION := -fcf-protection=full
 endif
 
-# The images and the arm64 build use Debian 12's GCC, which knows C23 only by the name of its draft.
-STD := $(shell $(CC) -std=gnu23 -E - </dev/null >/dev/null 2>&1 && echo -std=gnu23 || echo -std=gnu2x)
+# The images and the arm64 build use Debian 12's GCC, which knows C23 only by the name of its draft and lacks its keyword bool.
+STD := $(shell $(CC) -std=gnu23 -E - </dev/null >/dev/null 2>&1 && echo -std=gnu23 || echo -std=gnu2x -include stdbool.h)
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Werror
 ifeq ($(SAN),)
 # What is shipped is hardened; what a compiler does not know is left out, the rest is the same.
