@@ -1,5 +1,6 @@
 """BITMAP, HLL and PERCENTILE against Python's sets, in tables, loads and views, and in their array form."""
 import base64
+import itertools
 import random
 import struct
 
@@ -113,9 +114,16 @@ def test_hlls_of_different_hash_functions_do_not_merge(sql):
     with pytest.raises(pymysql.MySQLError, match="hash functions differ"):
         sql(f"SELECT hll_union_agg(h) FROM (SELECT {imported} h UNION ALL SELECT {array}) t")
     sql("CREATE TABLE origins (k INT, h HLL HLL_UNION) AGGREGATE KEY (k)")
-    for value in imported, array:
-        sql(f"INSERT INTO origins SELECT 1, {value}")
-    assert sql("SELECT hll_cardinality(h) FROM origins") == ((2,),)
+    for first, second in (imported, array), (array, imported), ("hll_hash(3)", "hll_hash(4)"):
+        sql(f"INSERT INTO origins SELECT 1, {first} UNION ALL SELECT 2, {second} UNION ALL SELECT 3, hll_hash(1)")
+    for key, count in itertools.product((1, 2), ("hll_cardinality(h)", "hll_union_agg(h)", "count(DISTINCT h)")):
+        with pytest.raises(pymysql.MySQLError, match="hash functions differ"):
+            sql(f"SELECT {count} FROM origins WHERE k = {key}")
+    assert sql("SELECT hll_cardinality(h) FROM origins WHERE k = 3") == ((1,),)
+    assert sql("SELECT count(hll_serialize(h)), count(CAST(h AS STRING)) FROM origins") == ((3, 3),)
+    sql("DELETE FROM origins WHERE k < 3")
+    sql(f"INSERT INTO origins SELECT 1, {imported}")
+    assert sql("SELECT k, hll_cardinality(h) FROM origins ORDER BY k") == ((1, 1), (3, 1))
 
 
 @pytest.mark.parametrize("n", [20, 9000])

@@ -92,13 +92,17 @@ static bool hll_put_stored(const void *state, vectors out, idx_t at)
 	return duck_put_buf(out, at, &bytes);
 }
 
+static bool hll_check_unmixed(const struct duck_hll *h)
+{
+	return !h->mixed ||
+	       duck_refuse("Cannot merge an HLL from StarRocks with one that has been an "
+	                   "array, because their hash functions differ; compute one of "
+	                   "them again with hll_hash");
+}
+
 static bool hll_put(const void *state, vectors out, idx_t at)
 {
-	if (((const struct duck_hll *)state)->mixed)
-		return duck_refuse("Cannot merge an HLL from StarRocks with one that has been an "
-		                   "array, because their hash functions differ; compute one of "
-		                   "them again with hll_hash");
-	return hll_put_stored(state, out, at);
+	return hll_check_unmixed(state) && hll_put_stored(state, out, at);
 }
 
 static void hll_release(void *state)
@@ -122,7 +126,7 @@ static bool hll_cardinality(vectors v, idx_t at, vectors out)
 		return true;
 	hll_add(&h, v, at);
 	DUCK_AT(int64_t, out, at) = duck_hll_count(&h);
-	return true;
+	return hll_check_unmixed(&h);
 }
 
 static bool hll_serialize(vectors v, idx_t at, vectors out)

@@ -13,6 +13,7 @@ enum {
 	CODE_RUNS = 64,
 	CODE_STARROCKS = 0, /* leads an array that has StarRocks' hash function */
 	HASHES_MAX = 160,
+	SPARSE_HEADER = 5,
 	SPARSE_MAX = 4096
 };
 
@@ -166,6 +167,12 @@ static bool is_marked(const struct encoded *e)
 	return e->type == SPARSE && e->n > 1 && load(e->entries, 3) == 0;
 }
 
+/* A mixed value has one sketch. In place of the other it has a sparse form without entries, which is otherwise never written. */
+static bool marks_mixed(const struct encoded *e)
+{
+	return e->type == SPARSE && !e->n;
+}
+
 /* The result of hll_hash(), added to a value that has both sketches. */
 static bool merge_single(struct duck_hll *h, struct str bytes)
 {
@@ -188,6 +195,7 @@ bool duck_hll_merge(struct duck_hll *h, struct str bytes)
 		return false;
 	if (!starrocks.n && !array.n)
 		return true;
+	h->mixed |= marks_mixed(&starrocks) || marks_mixed(&array);
 	if (!array.n && is_marked(&starrocks)) {
 		array = starrocks;
 		starrocks.n = 0;
@@ -242,7 +250,7 @@ void duck_hll_merge_value(struct duck_hll *h, const struct duck_hll *other)
 
 static void encode_registers(const uint8_t *registers, struct buf *out)
 {
-	enum { HEADER = 5, ENTRY = 3 };
+	enum { ENTRY = 3 };
 	uint16_t used = 0;
 	for (size_t i = 0; i < REGISTERS; i++)
 		used = (uint16_t)(used + (registers[i] != 0));
@@ -262,7 +270,7 @@ static void encode_registers(const uint8_t *registers, struct buf *out)
 			word &= ~(0xffULL << 8 * byte);
 		}
 	}
-	(void)buf_addle(out, SPARSE | (uint64_t)used << 8, HEADER);
+	(void)buf_addle(out, SPARSE | (uint64_t)used << 8, SPARSE_HEADER);
 	(void)buf_add(out, entries, (size_t)(to - entries));
 }
 
@@ -282,10 +290,18 @@ static void encode_part(const struct duck_hll_part *given, struct buf *out)
 	}
 }
 
+static void encode_part_or_mark(const struct duck_hll_part *p, bool mixed, struct buf *out)
+{
+	if (mixed && !is_filled(p))
+		(void)buf_addle(out, SPARSE, SPARSE_HEADER); /* marks_mixed() */
+	else
+		encode_part(p, out);
+}
+
 void duck_hll_encode(const struct duck_hll *h, struct buf *out)
 {
-	encode_part(&h->starrocks, out);
-	encode_part(&h->array, out);
+	encode_part_or_mark(&h->starrocks, h->mixed, out);
+	encode_part_or_mark(&h->array, h->mixed, out);
 }
 
 void duck_hll_export(const struct duck_hll *h, struct buf *out)
@@ -305,8 +321,9 @@ void duck_hll_export(const struct duck_hll *h, struct buf *out)
 
 int64_t duck_hll_count_plain(struct str bytes)
 {
-	struct encoded first = { 0 };
-	if (!read_part(&bytes, &first) || !read_part(&bytes, &(struct encoded){ 0 }) || bytes.len)
+	struct encoded first = { 0 }, second = { 0 };
+	if (!read_part(&bytes, &first) || !read_part(&bytes, &second) || bytes.len ||
+	    marks_mixed(&second))
 		return -1;
 	if (first.type == FULL)
 		return duck_registers_count((const uint8_t *)first.entries);

@@ -16,7 +16,7 @@ struct duck_hll {
 		struct duck_hashes hashes;
 		uint8_t *registers; /* not NULL: there are no hashes */
 	} starrocks, array;
-	bool mixed; /* Its inputs had no hash function in common, so they count as disjoint. */
+	bool mixed; /* Its inputs had no hash function in common, so it cannot be counted. */
 };
 void duck_hll_release(struct duck_hll *h);
 #define _cleanup_hll_ _cleanup_(duck_hll_release)
