@@ -30,6 +30,30 @@ def test_a_string_beside_a_boolean(engine, condition, keys):
     assert [k for k, in engine.sql(f"SELECT k FROM d.t WHERE {condition} ORDER BY k")] == keys
 
 
+@pytest.mark.parametrize(("value", "equal", "other"), [
+    ("true", "'true'", "'0'"), ("0.00", "'0'", "''"), ("5", "'5.0'", "'5.4'"), ("1e0", "'1.0'", "'x'"), ("'0.00'", "0", "1"),
+    ("'true'", "true", "false"), ("DATE '2026-01-02'", "'2026-1-2'", "'0000-00-00'"),
+    ("CAST('1900-01-01' AS DATETIME)", "'1900-01-01'", "'1900-01-01 00:00:01'"), ("'2026-1-2'", "DATE '2026-01-02'", "DATE '2026-01-03'"),
+    ("9007199254740993", "'09007199254740993'", "'9007199254740992'"),
+    ("CAST(1.5 AS DECIMAL(50, 2))", "'1.5'", "'1.501'")])
+@pytest.mark.parametrize("form", ["{}", "(SELECT max({}) FROM d.t)"])
+def test_nullif_compares_a_string_as_equality_does(engine, value, equal, other, form):
+    value, equal, other = (form.format(operand) for operand in (value, equal, other))
+    assert engine.sql(f"SELECT nullif({value}, {equal}), nullif({value}, {other}), typeof(nullif({value}, {other}))") == (
+        engine.sql(f"SELECT NULL, {value}, typeof({value})"))
+
+
+def test_nullif_of_a_string_in_writes_groups_and_nests(engine):
+    engine.sql("CREATE TABLE d.kept AS SELECT k, s FROM d.t WHERE false")
+    engine.sql("INSERT INTO d.kept SELECT nullif(k, ''), nullif(s, 1.0) FROM d.t WHERE k IN (1, 3)")
+    assert engine.sql("SELECT * FROM d.kept ORDER BY k") == ((1, "true"), (3, None))
+    assert engine.sql("SELECT nullif(k % 2, '0.0'), nullif(sum(k), '06') FROM d.t GROUP BY nullif(k % 2, '0.0') ORDER BY 1") == (
+        (None, None), (1, 9))
+    nest = "nullif(" * 30 + "k" + "".join(f", '0{n}')" for n in range(32, 2, -1))
+    assert engine.sql(f"SELECT sum({nest}) FROM d.t") == ((3,),)
+    assert engine.sql("SELECT DISTINCT nullif(floor(rand() * 2), '0') FROM TABLE(generate_series(1, 200)) ORDER BY 1") == ((None,), (1,))
+
+
 @pytest.mark.parametrize(("query", "form"), [
     (DAYS + "day <= (SELECT CAST(z AS DATE) FROM p WHERE n = 2)", "2026-{month}-{day}"),
     (DAYS + "day <= (SELECT max(str_to_date(z, '%d.%m.%Y')) FROM p)", "{day}.{month}.2026"),

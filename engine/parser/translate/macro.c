@@ -142,15 +142,23 @@ static json_t *unless_null(const json_t *arguments, json_t *body)
 	return ast_new_case(ast_and(tests), body, ast_new_null());
 }
 
-json_t *sql_strict_call(const char *name, const json_t *call)
+json_t *sql_with_operands(const json_t *call, sql_builder build, const void *arg)
 {
 	_cleanup_json_ json_t *arguments = arguments_of(call), *hoisted = json_array();
 	DATA_EACH(e, arguments)
 		if (!is_repeatable(e))
 			json_array_set_new(arguments, e_at, hoist(json_incref(e), hoisted, 0));
-	return with_hoisted(
-		unless_null(arguments, ast_new_function(name, json_deep_copy(arguments))), hoisted,
-		0);
+	return with_hoisted(build(arg, arguments), hoisted, 0);
+}
+
+static json_t *new_strict_call(const void *name, const json_t *operands)
+{
+	return unless_null(operands, ast_new_function(name, json_deep_copy(operands)));
+}
+
+json_t *sql_strict_call(const char *name, const json_t *call)
+{
+	return sql_with_operands(call, new_strict_call, name);
 }
 
 /* == expansion =============================================================================================== */

@@ -30,6 +30,9 @@ json_t *sql_macro_over(const struct plan_function *f, const json_t *window);
 
 /* Appends the defaults of the arguments that the call omits. */
 void sql_add_defaults(const struct plan_function *f, json_t *call);
+typedef json_t *(*sql_builder)(const void *arg, const json_t *operands);
+/* Returns what `build` makes of the call's arguments. It may copy each of them, because large and volatile ones are computed first. */
+json_t *sql_with_operands(const json_t *call, sql_builder build, const void *arg);
 /* name() of the call's arguments, but a NULL of its type if one of them is NULL. */
 json_t *sql_strict_call(const char *name, const json_t *call);
 /* Whether it is a macro of DuckDB that names its first argument twice. */

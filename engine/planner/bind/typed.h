@@ -117,6 +117,9 @@ int bind_typed_all(struct typed *t, json_t *v);
 /* The items become one type, which is returned. */
 int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
                      struct types_type *ret);
+/* Returns a = b for bound operands of comparable types, which are stolen. An operand that cannot be converted is NULL, even in a write. */
+json_t *bind_typed_equality(struct typed *t, json_t *a, struct types_type x, json_t *b,
+                            struct types_type y);
 /* An expression that is true or not. */
 int bind_typed_condition(struct typed *t, json_t *e);
 /* typed_merge.c: plan_convert() to a common type. A decimal that does not fit is an error instead of NULL. */
@@ -230,6 +233,8 @@ struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_typ
 /* The call, of a binary operator with a decimal result, gets its final form. Returns that type. */
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
                                               struct types_type result);
+/* typed_nullif.c: returns true if the call is nullif() of a string and a number, BOOLEAN or date, and is now bound. */
+bool bind_typed_nullif(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_kinds.c: like the next two, for a sketch, which DuckDB would treat as its bytes. */
 bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct types_type *ret);
 /* The type that a cast names. */

@@ -484,7 +484,7 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		*ret = types_of(TYPES_VARCHAR);
 		return 0;
 	}
-	if (bind_trino_interval_field(c, name, ret))
+	if (bind_trino_interval_field(c, name, ret) || bind_typed_nullif(c, name, ret))
 		return 0;
 	int rc = bind_typed_decimal(c, name, ret);
 	if (rc == 0)

@@ -1,4 +1,5 @@
 /* Expressions: where types meet. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,13 +158,42 @@ static bool folds(const struct typed *t)
 	return !t->keeps_constants && !(t->catalog->overflow & BIND_AS_STORED);
 }
 
+/* Converts the bound operands of a comparison, whose types are x and y. */
+static int match(struct typed *t, json_t *e, enum ast_trino mark, struct types_type x,
+                 struct types_type y)
+{
+	const char *comparison = ast_type(e);
+	json_t *a = json_object_get(e, "left"), *b = json_object_get(e, "right");
+	json_t *const both[] = { a, b };
+	const enum types_use use = bind_typed_use(comparison);
+	struct types_type common;
+	bind_take_type(a, &x, y);
+	bind_take_type(b, &y, x);
+	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
+		return refuse(t, x, y);
+	if (common.kind == TYPES_DECIMAL256 &&
+	    bind_typed_compare_exactly(use, comparison, both, (struct types_type[]){ x, y }, 2))
+		return 0;
+	if (common.kind == TYPES_TIME_STRING && use == TYPES_ORDER) {
+		bind_time_order_with_strings(both, (struct types_type[]){ x, y }, 2);
+		return 0;
+	}
+	if (!meets_alike(x, y, common)) {
+		bind_convert_to_common(t, a, use, x, common);
+		bind_convert_to_common(t, b, use, y, common);
+	}
+	bind_typed_make_comparable(a, use, common);
+	bind_typed_make_comparable(b, use, common);
+	bind_trino_compare(t, e, mark, common);
+	return 0;
+}
+
 static int compare(struct typed *t, json_t *e)
 {
 	const enum ast_trino mark = ast_take_trino_mark(e);
-	const char *comparison = ast_type(e);
 	json_t *a = json_object_get(e, "left"), *b = json_object_get(e, "right");
-	const enum types_use use = bind_typed_use(comparison);
-	struct types_type x, y, common;
+	const enum types_use use = bind_typed_use(ast_type(e));
+	struct types_type x, y;
 	json_t *const both[] = { a, b };
 	size_t dates = bind_count_prepared_dates(&a, 1);
 	int rc = bind_typed_expr(t, a, &x);
@@ -193,25 +223,19 @@ static int compare(struct typed *t, json_t *e)
 	accept_parameters(t, use, &b, 1, x);
 	bind_typed_warn(t, a, x, y);
 	bind_typed_warn(t, b, y, x);
-	bind_take_type(a, &x, y);
-	bind_take_type(b, &y, x);
-	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
-		return refuse(t, x, y);
-	if (common.kind == TYPES_DECIMAL256 &&
-	    bind_typed_compare_exactly(use, comparison, both, (struct types_type[]){ x, y }, 2))
-		return 0;
-	if (common.kind == TYPES_TIME_STRING && use == TYPES_ORDER) {
-		bind_time_order_with_strings(both, (struct types_type[]){ x, y }, 2);
-		return 0;
-	}
-	if (!meets_alike(x, y, common)) {
-		bind_convert_to_common(t, a, use, x, common);
-		bind_convert_to_common(t, b, use, y, common);
-	}
-	bind_typed_make_comparable(a, use, common);
-	bind_typed_make_comparable(b, use, common);
-	bind_trino_compare(t, e, mark, common);
-	return 0;
+	return match(t, e, mark, x, y);
+}
+
+json_t *bind_typed_equality(struct typed *t, json_t *a, struct types_type x, json_t *b,
+                            struct types_type y)
+{
+	json_t *e = ast_new_compare("COMPARE_EQUAL", a, b);
+	const bool strict = t->strict;
+	t->strict = false;
+	const int rc = match(t, e, AST_TRINO_NONE, x, y);
+	t->strict = strict;
+	assert(rc == 0);
+	return e;
 }
 
 /* bind_take_type() leaves a date as a string, which needs its type before it can become a number. */
