@@ -1,4 +1,4 @@
-"""A text with an offset is written to a timestamptz as its instant. PyIceberg reads the files."""
+"""A text with an offset is written to a timestamptz, and compared with one, as its instant. PyIceberg reads the files."""
 import datetime
 import itertools
 import zoneinfo
@@ -7,6 +7,7 @@ import pyarrow as pa
 import pytest
 from adbc_driver_flightsql import dbapi
 from engine_fixture import free_ports
+from interfaces import mysql_connector
 from lake_fixture import Lake, properties
 from pyiceberg.transforms import DayTransform
 
@@ -44,8 +45,12 @@ def write(lake, table, statements, zone=ZONE, settings=""):
         lake.sql(statement, database="glue.d", init_command=f"SET time_zone = '{zone}'{settings}")
 
 
+def zone_named(zone):
+    return datetime.datetime.strptime(zone, "%z").tzinfo if zone[0] == "+" else zoneinfo.ZoneInfo(zone)
+
+
 def instants(zone=ZONE):
-    own = datetime.datetime.strptime(zone, "%z").tzinfo if zone[0] == "+" else zoneinfo.ZoneInfo(zone)
+    own = zone_named(zone)
     times = map(datetime.datetime.fromisoformat, TEXTS)
     return {k: time.replace(tzinfo=time.tzinfo or own).astimezone(datetime.UTC) for k, time in enumerate(times)}
 
@@ -151,6 +156,59 @@ def test_zone_names(lake, table):
     assert lake.sql(f"SELECT k FROM {name} WHERE t = '{next(iter(texts))}'") == ((0,),)
     for suffix in "CST", "Europe/Nowhere":
         lake.refused(f"INSERT INTO {name} (t) VALUES ('2026-03-01 10:00:00 {suffix}')", "Incorrect value for column t")
+
+
+@pytest.fixture(name="days", scope="module")
+def one_row_a_day(lake):
+    table = lake.judges["glue"].create_table("d.days", SCHEMA)
+    table.update_spec().add_field("t", DayTransform(), "day").commit()
+    write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 10:00:00Z'), (2, '2026-03-05 10:00:00Z'), (3, '2026-03-09 10:00:00Z')")
+    return "glue.d.days"
+
+
+@pytest.mark.parametrize("query", [
+    "# WHERE t = {}", "# WHERE {} >= t", "# WHERE t IN ({}, NULL)", "# WHERE t BETWEEN '2026-01-01' AND {}",
+    "# WHERE nullif(t, {}) IS NULL", "# WHERE t IN (SELECT {})", "# WHERE t = (SELECT {})", "# WHERE t IN (trim({}), NULL)",
+    "# WHERE k = 1 AND trim({}) IN (SELECT t FROM #)", "# WHERE t BETWEEN concat({}, '') AND concat('', {})",
+    "#, (SELECT {} AS z) p WHERE t = z", "# JOIN (VALUES ({}), ('none')) p (z) ON z = t",
+    "(SELECT k, max(t) AS t FROM # GROUP BY k) g WHERE t = trim({})", "# WHERE coalesce(t, now()) = trim({})"])
+def test_the_zone_of_a_compared_string(lake, days, query):
+    query = "SELECT k FROM " + query.replace("#", days)
+    for zone in "+00:00", "+08:00", ZONE:
+        session = {"init_command": f"SET time_zone = '{zone}'"}
+        local = datetime.datetime(2026, 3, 1, 10, tzinfo=datetime.UTC).astimezone(zone_named(zone))
+        for text in f"{local:%F %T}", "2026-03-01T10:00:00Z", "2026-03-01 11:00:00+01:00", "2026-03-01 04:00:00 America/Chicago":
+            assert lake.sql(query.replace("{}", f"'{text}'"), **session) == ((1,),), (zone, text)
+        lake.refused(query.replace("{}", "'2026-03-01 04:00:00 CST'"), "a region's name", **session)
+
+
+@pytest.mark.parametrize("zone", ["+00:00", ZONE])
+@pytest.mark.parametrize("query", ["# WHERE t >= concat('2026-03-', '08{}')", "# WHERE t >= (SELECT '2026-03-08{}')",
+                                   "#, (SELECT '2026-03-08{}' AS z) p WHERE t >= z"])
+def test_a_computed_string_prunes(lake, days, zone, query):
+    for suffix in "", "T00:00:00+02:00":
+        plan = lake.explain("SELECT k FROM " + query.replace("#", days).format(suffix), init_command=f"SET time_zone = '{zone}'")
+        assert "files=1/" in plan
+
+
+def test_the_zone_of_a_parameter(lake, days):
+    query = f"SELECT k FROM {days} WHERE t = %s"
+    options = {"host": "127.0.0.1", "port": lake.query_port, "user": "root", "time_zone": "+08:00", "use_pure": True, "ssl_disabled": True}
+    with mysql_connector().connect(**options) as connection, connection.cursor(prepared=True) as cursor:
+        for text in ["2026-03-01 18:00:00"] * 8 + ["2026-03-01T10:00:00Z"] * 8:
+            cursor.execute(query, (text,))
+            assert cursor.fetchall() == [(1,)], text
+
+
+def test_a_policy_reads_a_string_alike_in_every_zone(lake, table):
+    name = table.name()[-1]
+    write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 09:00:00Z'), (2, '2026-03-01 11:00:00Z')")
+    lake.sql("CREATE DATABASE own")
+    lake.sql("CREATE ROW ACCESS POLICY own.early AS (t DATETIME) RETURNS BOOLEAN -> t < concat('2026-03-01T', '12:00:00+02:00')")
+    lake.sql(f"ALTER TABLE glue.d.{name} ADD ROW ACCESS POLICY own.early ON (t)")
+    for zone in "UTC", "+00:00", "+08:00", "-08:00", ZONE:
+        query = f"SELECT k FROM glue.d.{name} WHERE t > '2026-01-01T00:00:00+01:00'"
+        assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((1,),), zone
 
 
 def test_several_unnested_arrays(lake, table):

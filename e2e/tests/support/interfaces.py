@@ -73,12 +73,17 @@ def of_cursor(cursor: Any, sql: str) -> list[Column]:
     return columns_of([KINDS.get(field[1], "string") for field in cursor.description], cursor.fetchall())
 
 
+def mysql_connector() -> Any:
+    """Oracle's driver, which has the binary protocol. It is installed with the other drivers."""
+    sys.path += map(str, (REPO / "build/venv-drivers").glob("lib/*/site-packages"))
+    return importlib.import_module("mysql.connector")
+
+
 class Interfaces:
     NAMES = ("text", "prepared", "flight", "http", "ctas", "export")  # and "download", with a browser
 
     def __init__(self, stack: contextlib.ExitStack, engine: Release, endpoint: str, browser: bool) -> None:
-        sys.path += map(str, (REPO / "build/venv-drivers").glob("lib/*/site-packages"))
-        connector = importlib.import_module("mysql.connector")
+        connector = mysql_connector()
         self.errors = (pymysql.MySQLError, connector.Error, dbapi.Error, pyarrow.ArrowException, requests.HTTPError, OSError)
         self.engine, self.store, self.serial = engine, Store(engine, endpoint), 0
         self.cursor = stack.enter_context(engine.connect(database=self.store.db, autocommit=True)).cursor()

@@ -285,3 +285,10 @@ enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret)
 	ret->offset = (int)((ret->micros - utc) / SECOND_US);
 	return fit;
 }
+
+bool types_has_unknown_zone(struct str text)
+{
+	struct types_timestamp time;
+	return types_fit_timestamp(text, &time) == TYPES_TRUNCATED &&
+	       types_fit_instant(text, &time) == TYPES_INVALID;
+}

@@ -25,5 +25,7 @@ enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret)
 /* Also reads a region's name, such as America/New_York, as its offset at that time. Any other suffix is invalid, because it may be
  * an ambiguous abbreviation such as CST. */
 enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret);
+/* Whether the text is a valid time with such a suffix. */
+bool types_has_unknown_zone(struct str text);
 
 #endif

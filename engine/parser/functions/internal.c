@@ -112,6 +112,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "roost_json_whole(JSON) -> VARCHAR" },
 	{ .signature = "roost_large(DOUBLE) -> LARGEINT" },
 	{ .signature = "roost_like_pattern(VARCHAR) -> VARCHAR" },
+	{ .signature = "roost_local_text(VARCHAR, VARCHAR) -> VARCHAR" },
 	{ .signature = "roost_locate(VARCHAR, VARCHAR, BIGINT) -> BIGINT" },
 	{ .signature = "roost_locate_nth(VARCHAR, VARCHAR, BIGINT) -> BIGINT" },
 	{ .signature = "roost_lpad(VARCHAR, BIGINT, VARCHAR) -> VARCHAR" },

@@ -581,8 +581,9 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		return rc;
 	ast_canonical(node);
 	(void)ast_walk(node, order_nulls, NULL, NULL);
-	bind_instants(&b, copies, described, targets);
-	rc = bind_checked_types(&b, targets);
+	rc = bind_instants(&b, copies, described, targets);
+	if (rc == 0)
+		rc = bind_checked_types(&b, targets);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; !catalog->sketches && i < q->n_names; i++)

@@ -1,5 +1,6 @@
 #include "engine/planner/bind/instant_operand.h"
 
+#include "engine/common/sqlerr.h"
 #include "engine/common/types/fit.h"
 #include "engine/common/types/java_time.h"
 #include "engine/common/types/value.h"
@@ -60,6 +61,11 @@ bool bind_instant_is_repeated(const struct instants *in, json_t *e)
 static bool has_offset(const json_t *e, struct types_timestamp *ret)
 {
 	return text_of(e).len && types_fit_instant(text_of(e), ret) != TYPES_INVALID && ret->zoned;
+}
+
+static bool has_unknown_zone(const json_t *e)
+{
+	return text_of(e).len && types_has_unknown_zone(text_of(e));
 }
 
 /* Returns the seconds since 1970 that e shows as a time of the session's named zone, or NULL. */
@@ -211,6 +217,13 @@ static void convert_constant(const struct instants *in, json_t *e)
 			     last_us = 253402214400LL * 1000000;
 	struct data_zone zone;
 	int64_t utc = 0;
+	if (has_unknown_zone(e)) {
+		(void)err_set(in->err, SQL_ERR(1525),
+		              "Incorrect datetime value: '%s'; write its zone as an offset or a "
+		              "region's name",
+		              text_of(e).p);
+		return;
+	}
 	/* A computed constant stays a local time, because a comparison in UTC would not prune. */
 	if (((unix_time_of(in, e) || parser_of(in, e, &(size_t){ 0 })) && plan_has_column(e)) ||
 	    is_repeated_cast(in, e)) {
@@ -317,7 +330,7 @@ static int stop_at_offset(void *east, json_t *node, struct err *err)
 	(void)err;
 	if (has_offset(node, &written))
 		return -(written.offset != *(int *)east);
-	return -(*(int *)east && bind_instant_is_epoch(node));
+	return -(has_unknown_zone(node) || (*(int *)east && bind_instant_is_epoch(node)));
 }
 
 bool bind_instant_needs_offset(json_t *tree, int east)

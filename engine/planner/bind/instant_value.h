@@ -26,6 +26,7 @@ struct instants {
 	bool is_written;
 	struct map *relations; /* This map owns the derived tables and WITH entries, by name. */
 	json_t *aliases;       /* The name of the WITH entry that each alias stands for. */
+	struct err *err;       /* It is set if a literal beside an instant has an unknown zone. */
 };
 void bind_instants_init(struct instants *in, struct plan_query *q, const char *zone);
 void bind_instants_release(struct instants *in);

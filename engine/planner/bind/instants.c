@@ -555,7 +555,7 @@ static void describe(const struct rewriter *r, json_t *columns)
 	}
 }
 
-void bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets)
+int bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets)
 {
 	struct plan_query *q = b->query;
 	const char *zone = data_get_str(copies, "0.zone");
@@ -570,11 +570,13 @@ void bind_instants(struct bind *b, const json_t *copies, json_t *described, json
 					json_object_get(q->tables[i]->lake, "zone"));
 			}
 	if (!zone && !copies && !(any && (described || bind_instant_needs_offset(q->node, east))))
-		return;
+		return 0;
 	/* In a zone with a fixed offset, each column serves as its own copy. */
 	struct rewriter r = { .b = b };
-	bind_instants_init(&r.in, q, zone ? zone : "+00:00");
+	struct err failure = ERR_INIT;
+	bind_instants_init(&r.in, q, zone ? zone : BIND_FIXED_ZONE);
 	r.in.east = east;
+	r.in.err = &failure;
 	if (any || copies)
 		query(&r, q->node);
 	if (described)
@@ -583,4 +585,5 @@ void bind_instants(struct bind *b, const json_t *copies, json_t *described, json
 	add_copies(&r, copies, targets);
 	bind_instants_release(&r.in);
 	ast_canonical(q->node);
+	return failure.code ? err_set(b->err, failure.code, "%s", failure.msg) : 0;
 }

@@ -15,6 +15,9 @@
 /* A key of the root query: an array that gets, for each result column, a FIELD that shows where it has instants, or null. */
 #define BIND_INSTANTS "instants"
 
+/* In a zone with a fixed offset, local times stand for UTC, so the rewrite names this zone instead of the session's. */
+#define BIND_FIXED_ZONE "+00:00"
+
 struct bind;
 /* `copies` and `described` are the values of those keys, and `targets` that of BIND_TARGETS. Each may be NULL. */
-void bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets);
+int bind_instants(struct bind *b, const json_t *copies, json_t *described, json_t *targets);

@@ -13,20 +13,30 @@ size_t bind_visible_columns(const struct bind *b, const struct plan_table *t)
 	return n;
 }
 
-/* Returns the malloc'd name of the zone in which the scan returns the column, or NULL if the column needs no shift into `zone`. */
-static char *zone_of_scan(const struct plan_table *t, const char *column, const char *zone)
+char *bind_zone_of_table(const struct plan_table *t)
 {
 	enum { MINUTE = 60, HOUR = 3600 };
-	const json_t *field = zone ? field_by_name(field_kids(t->lake), column) : NULL,
-		     *own = json_object_get(t->lake, "zone");
-	if (!data_is(field, "stored", "TIMESTAMPTZ") || json_object_get(field, "copy_of"))
-		return NULL;
+	const json_t *own = json_object_get(t->lake, "zone");
 	const int east = (int)json_integer_value(own);
-	autofree char *name = json_is_string(own) ? xstrdup(data_str(own).p)
-	                      : east              ? xasprintf("%c%02d:%02d", east < 0 ? '-' : '+',
-	                                                      abs(east) / HOUR, abs(east) % HOUR / MINUTE)
-	                                          : xstrdup("UTC");
-	return strcmp(name, zone) == 0 ? NULL : TAKE_PTR(name);
+	if (!east)
+		return xstrdup(json_is_string(own) ? data_str(own).p : "UTC");
+	return xasprintf("%c%02d:%02d", east < 0 ? '-' : '+', abs(east) / HOUR,
+	                 abs(east) % HOUR / MINUTE);
+}
+
+char *bind_zone_of_column(const struct plan_table *t, const char *column)
+{
+	const json_t *field = field_by_name(field_kids(t->lake), column);
+	return data_is(field, "stored", "TIMESTAMPTZ") && !json_object_get(field, "copy_of")
+	               ? bind_zone_of_table(t)
+	               : NULL;
+}
+
+/* Returns the column's zone, or NULL if the column needs no shift into `zone`. */
+static char *zone_of_scan(const struct plan_table *t, const char *column, const char *zone)
+{
+	autofree char *name = zone ? bind_zone_of_column(t, column) : NULL;
+	return !name || strcmp(name, zone) == 0 ? NULL : TAKE_PTR(name);
 }
 
 json_t *bind_column_in_zone(const struct plan_table *t, const char *scan, const char *column,

@@ -22,6 +22,7 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/parser/ast/trino_mark.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_quotient.h"
@@ -68,16 +69,10 @@ static int table(struct typed *t, json_t *ref)
 	const struct plan_scan *s = plan_query_find(t->q, ast_str(ref, "table_name"));
 	for (size_t i = 0; s && i < s->table->n_columns; i++) {
 		const struct plan_column *c = &s->table->columns[i];
-		const enum types_kind own = types_kind_declared(c->own);
 		t->decimal256 |=
 			types_decimal256_parse(str_of(c->type), &(struct types_type){ 0 }) > 0;
-		enum types_kind sketch = types_sketch_stored(c->type, c->own);
 		know(t, s->name, c->name,
-		     sketch              ? types_of(sketch)
-		     : own == TYPES_TIME ? types_of(TYPES_TIME_STRING)
-		     : own == TYPES_JSON
-		             ? types_of(own)
-		             : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
+		     bind_zone_of_scanned(t, s->table, c->name, bind_typed_stored(c)));
 	}
 	const struct typed_row *cte = s ? NULL : map_get(t->ctes, ast_str(ref, "table_name"));
 	if (cte)
@@ -557,8 +552,10 @@ static void warn_of_tables(struct typed *t)
 int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct err *err)
 {
 	_cleanup_json_ json_t *probes = catalog->check_types ? json_array() : NULL;
+	_cleanup_json_ json_t *zones = json_array();
 	struct typed t = { .q = q,
 		           .catalog = catalog,
+		           .zones = zones,
 		           .probes = probes,
 		           .wraps = catalog->overflow & BIND_WRAPS,
 		           .widens_integers = catalog->overflow & BIND_WIDENS_INTEGERS,

@@ -71,6 +71,7 @@ struct typed {
 	bool has_invalid_operand; /* err is set, and the expression at hand must fail. */
 	bool defers_failure; /* Another operand of an AND, OR, CASE or if() may decide the result. */
 	const json_t *choice; /* the innermost CASE or if() around the expression at hand */
+	json_t *zones;        /* the names that origin.zone counts from 1 (typed_zone.h) */
 	json_t *probes;       /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
@@ -233,6 +234,8 @@ struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_typ
 /* The call, of a binary operator with a decimal result, gets its final form. Returns that type. */
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
                                               struct types_type result);
+/* typed_kinds.c: the type of a table's column. */
+struct types_type bind_typed_stored(const struct plan_column *c);
 /* typed_nullif.c: returns true if the call is nullif() of a string and a number, BOOLEAN or date, and is now bound. */
 bool bind_typed_nullif(const struct typed_call *c, const char *name, struct types_type *ret);
 /* typed_kinds.c: like the next two, for a sketch, which DuckDB would treat as its bytes. */

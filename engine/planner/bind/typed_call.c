@@ -9,6 +9,7 @@
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/planner/bind/typed_trino.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -559,6 +560,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	for (size_t i = 0; i < n; i++)
 		has_null |= types[i].kind == TYPES_NULL;
 	rc = defined ? bind_typed_defined(&c, defined, ret) : overloaded_call(&c, name, ret);
+	if (rc == 0)
+		*ret = bind_zone_of_call(t, e, *ret);
 	if (rc == 0 && has_null && !defined)
 		pin_type(e, name, *ret);
 	if (rc == 0)

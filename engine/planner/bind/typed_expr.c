@@ -8,6 +8,7 @@
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/planner/bind/typed_trino.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -167,6 +168,8 @@ static int match(struct typed *t, json_t *e, enum ast_trino mark, struct types_t
 	json_t *const both[] = { a, b };
 	const enum types_use use = bind_typed_use(comparison);
 	struct types_type common;
+	bind_zone_read(t, a, x, y);
+	bind_zone_read(t, b, y, x);
 	bind_take_type(a, &x, y);
 	bind_take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
@@ -270,6 +273,17 @@ static void read_truths(json_t **items, struct types_type *types, size_t n)
 		bind_read_truth(items[i], &types[i], types_of(TYPES_BOOLEAN));
 }
 
+/* Beside an instant, all strings of the list are compared as times. */
+static void read_zones(const struct typed *t, json_t **items, const struct types_type *types,
+                       size_t n)
+{
+	size_t instant = 0;
+	while (instant < n && !types[instant].origin.zone)
+		instant++;
+	for (size_t i = 0; instant < n && i < n; i++)
+		bind_zone_read(t, items[i], types[i], types[instant]);
+}
+
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
 static int members(struct typed *t, enum types_use use, json_t **items, size_t n,
                    struct types_type *ret)
@@ -304,6 +318,7 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	*ret = common;
+	read_zones(t, items, types, n);
 	for (size_t i = 1; i < n; i++)
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||

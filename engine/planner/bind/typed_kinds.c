@@ -1,9 +1,22 @@
 /* Types that DuckDB holds in another type: sketches, and sums of integers. */
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/names.h"
+#include "engine/common/types/sketch.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
+
+struct types_type bind_typed_stored(const struct plan_column *c)
+{
+	const enum types_kind own = types_kind_declared(c->own);
+	const enum types_kind sketch = types_sketch_stored(c->type, c->own);
+	if (sketch)
+		return types_of(sketch);
+	if (own == TYPES_TIME || own == TYPES_JSON)
+		return types_of(own == TYPES_TIME ? TYPES_TIME_STRING : own);
+	return types_parse(c->own && types_is_nested(c->own) ? c->own : c->type);
+}
 
 int bind_typed_orders(struct typed *t, json_t *orders)
 {

@@ -9,6 +9,7 @@
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_trino.h"
 #include "engine/planner/bind/strict.h"
@@ -55,6 +56,8 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 			y = row->v[i];
 		}
 		bind_read_truth(operand, &x, y);
+		bind_zone_read_column(t, node, row, i, x);
+		bind_zone_read(t, operand, x, y);
 		if (!tuple && use == TYPES_ORDER &&
 		    bind_time_order_subquery_with_strings(t, left, x, node, row))
 			return 0;
