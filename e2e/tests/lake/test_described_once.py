@@ -4,8 +4,9 @@ import re
 import signal
 import urllib.request
 
+import pyarrow as pa
 import pytest
-from lake_fixture import Lake
+from lake_fixture import Lake, parquet
 from upsert_table import ACCOUNT, CENTS, Upserts
 
 
@@ -62,13 +63,16 @@ def test_an_append_leaves_the_other_files_described(lake):
 
 
 def test_a_change_of_rows_leaves_the_other_files_described(lake):
-    lake.sql("CREATE TABLE glue.d.changed (k INT, v INT) PARTITION BY (k)")
-    for first in 0, 75:
-        lake.sql(f"INSERT INTO glue.d.changed SELECT n % 75 + {first}, n + 2 * {first} FROM TABLE(generate_series(0, 149)) g(n)")
+    """The files have fixed names, because their names decide which of them share a chunk with a changed one."""
+    table = lake.judges["glue"].create_table("d.changed", pa.schema({"v": pa.int64()}))
+    keys = [f"changed/{n}.parquet" for n in range(150)]
+    for n, key in enumerate(keys):
+        lake.put(key, parquet(pa.table({"v": [2 * n, 2 * n + 1]})))
+    table.add_files([f"s3://lake/{key}" for key in keys])
     for v in 7, 100, 200, 290:
         before = hits(lake)
         lake.sql(f"UPDATE glue.d.changed SET v = -v WHERE abs(v) = {v}")
-    assert hits(lake) - before > 30
+    assert hits(lake) - before > 75
     assert sorted(v for v, in lake.sql("SELECT v FROM glue.d.changed")) == sorted(-v if v in (7, 100, 200, 290) else v for v in range(300))
 
 
