@@ -223,6 +223,9 @@ def test_listings_do_not_depend_on_hidden_rows(root, user):
                 "SELECT * FROM _statistics_.column_statistics", "SELECT table_rows FROM information_schema.materialized_views",
                 *(f"SELECT * FROM information_schema.{name}" for name in ("tables", "partitions_meta", "be_tablets", "be_txns", "loads"))]
     before = {(who, listing): who(listing) for who in (root, user) for listing in listings}
+    # Statistics are also collected in the background, and their listings differ only by times in whole seconds.
+    listed = root("SELECT now()")
+    root.engine.wait("the next second", lambda: root("SELECT now()") > listed)
     root("CREATE USER ~_etl DEFAULT ROLE db_admin, loader")
     assert root.engine.stream_load(root.db, "t", "3\tIT\tthree\n", user=f"{root.db}_etl")["Status"] == "Success"
     root("REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ANALYZE TABLE t", "ANALYZE TABLE v")
