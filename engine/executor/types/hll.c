@@ -312,7 +312,7 @@ void duck_hll_export(const struct duck_hll *h, struct buf *out)
 	}
 	size_t n = 0;
 	autofree int64_t *codes = duck_hll_codes(h, &n);
-	(void)buf_addle(out, SPARSE | (n + 1) << 8, 5);
+	(void)buf_addle(out, SPARSE | (n + 1) << 8, SPARSE_HEADER);
 	(void)buf_addle(out, 0, 3); /* is_marked() */
 	for (size_t i = 0; i < n; i++)
 		(void)buf_addle(out,
