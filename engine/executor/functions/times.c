@@ -94,11 +94,11 @@ static inline bool shift_text(vectors v, idx_t at, struct recent *zones, int64_t
 VECTORIZE(shift_text)
 
 /* A time's text with a zone of its own becomes that of the local time in the given zone. Any other text stays as it is. */
-static bool local_text(vectors v, idx_t at, vectors out)
+static bool local_text(vectors v, idx_t at, struct recent *zone, vectors out)
 {
 	const struct str text = duck_text_at(v, at);
 	struct types_timestamp time;
-	struct data_zone to;
+	const struct data_zone *to = zone_at(&v[1], at, zone);
 	char local[TYPES_TIME_TEXT];
 	const bool valid = types_fit_instant(text, &time) != TYPES_INVALID;
 	/* The value is not quoted, because it may be of a table that only a view can read. */
@@ -106,12 +106,21 @@ static bool local_text(vectors v, idx_t at, vectors out)
 		return duck_refuse(
 			"Cannot compare a timestamptz with text whose zone is neither an "
 			"offset nor a region's name");
-	if (!valid || !time.zoned || !data_zone_find(duck_text_at(&v[1], at), &to) ||
-	    !data_zone_convert(&(struct data_zone){ .offset = time.offset }, &to, &time.micros) ||
+	if (!valid || !time.zoned || !to ||
+	    !data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, &time.micros) ||
 	    !in_range(time.micros))
 		return duck_put_text(out, at, text);
 	types_time_text(time.micros, false, local);
 	return duck_put_text(out, at, str_of(local));
+}
+
+static bool local_text_vector(vectors v, idx_t n, vectors out)
+{
+	struct recent zone = { 0 };
+	for (idx_t at = 0; at < n; at++)
+		if (duck_is_valid(out, at) && !local_text(v, at, &zone, out))
+			return false;
+	return true;
 }
 
 static inline bool from_unixtime(vectors v, idx_t at, struct recent *zones, int64_t *ret)
@@ -211,7 +220,7 @@ duckdb_state duck_times_register(duckdb_connection con)
 		{ "roost_convert_tz", convert_tz_vector, VECTOR | TIME, { TIME, TEXT, TEXT } },
 		{ "roost_shift_zone", shift_zone_vector, VECTOR | TIME, { TIME, TEXT, TEXT } },
 		{ "roost_shift_text", shift_text_vector, VECTOR | TIME, { TEXT, TEXT, TEXT } },
-		{ "roost_local_text", local_text, TEXT, { TEXT, TEXT } },
+		{ "roost_local_text", local_text_vector, VECTOR | TEXT, { TEXT, TEXT } },
 		{ "roost_from_unixtime", from_unixtime_vector, VECTOR | TIME, { BIGINT, TEXT } },
 		{ "roost_unix_timestamp", unix_timestamp_vector, VECTOR | BIGINT, { TIME, TEXT } },
 		{ "roost_to_datetime",
