@@ -162,7 +162,8 @@ def test_zone_names(lake, table):
 def one_row_a_day(lake):
     table = lake.judges["glue"].create_table("d.days", SCHEMA)
     table.update_spec().add_field("t", DayTransform(), "day").commit()
-    write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 10:00:00Z'), (2, '2026-03-05 10:00:00Z'), (3, '2026-03-09 10:00:00Z')")
+    rows = "(1, '2026-03-01 10:00:00Z'), (2, '2026-03-05 10:00:00Z'), (3, '2026-03-09 10:00:00Z')"
+    write(lake, table, f"INSERT INTO # (k, t, l) SELECT k, x, [x] FROM (VALUES {rows}) v (k, x)")
     return "glue.d.days"
 
 
@@ -171,7 +172,10 @@ def one_row_a_day(lake):
     "# WHERE nullif(t, {}) IS NULL", "# WHERE t IN (SELECT {})", "# WHERE t = (SELECT {})", "# WHERE t IN (trim({}), NULL)",
     "# WHERE k = 1 AND trim({}) IN (SELECT t FROM #)", "# WHERE t BETWEEN concat({}, '') AND concat('', {})",
     "#, (SELECT {} AS z) p WHERE t = z", "# JOIN (VALUES ({}), ('none')) p (z) ON z = t",
-    "(SELECT k, max(t) AS t FROM # GROUP BY k) g WHERE t = trim({})", "# WHERE coalesce(t, now()) = trim({})"])
+    "(SELECT k, max(t) AS t FROM # GROUP BY k) g WHERE t = trim({})", "# WHERE coalesce(t, now()) = trim({})",
+    "#, (SELECT {} AS z) p WHERE nullif(t, z) IS NULL", "# WHERE k = 1 AND if(k > 5, t, {}) = t", "# WHERE t + INTERVAL 0 DAY = {}",
+    "# WHERE months_add(t, 0) IN ({}, NULL)", "# WHERE date_trunc('hour', t) = trim({})", "# WHERE CAST(t AS DATETIME) = trim({})",
+    "# WHERE timestampdiff(SECOND, t, {}) = 0", "# WHERE seconds_diff(trim({}), t) = 0", "# WHERE array_contains(l, {})"])
 def test_the_zone_of_a_compared_string(lake, days, query):
     query = "SELECT k FROM " + query.replace("#", days)
     for zone in "+00:00", "+08:00", ZONE:
@@ -180,6 +184,12 @@ def test_the_zone_of_a_compared_string(lake, days, query):
         for text in f"{local:%F %T}", "2026-03-01T10:00:00Z", "2026-03-01 11:00:00+01:00", "2026-03-01 04:00:00 America/Chicago":
             assert lake.sql(query.replace("{}", f"'{text}'"), **session) == ((1,),), (zone, text)
         lake.refused(query.replace("{}", "'2026-03-01 04:00:00 CST'"), "a region's name", **session)
+
+
+@pytest.mark.parametrize("time", ["convert_tz(t, '+08:00', '+01:00')", "max_by(CAST('2026-03-01 11:00:00' AS DATETIME), t)"])
+def test_a_time_of_another_zone_ignores_an_offset(lake, days, time):
+    query = f"SELECT k FROM {days} GROUP BY k, t HAVING k = 1 AND {time} = '2026-03-01 11:00:00+01:00'"
+    assert lake.sql(query, init_command="SET time_zone = '+08:00'") == ((1,),)
 
 
 @pytest.mark.parametrize("zone", ["+00:00", ZONE])

@@ -22,8 +22,11 @@ bool bind_instant_array_call(struct instants *in, json_t *call)
 	const bool searches = bind_is_one_of(name, "array_contains array_position"),
 		   picks = bind_is_one_of(name, "array_min array_max");
 	if (!(searches || picks || bind_is_one_of(name, "list_sort array_distinct")) ||
-	    !is_array_of_instants(in, ast_argument(call, 0)) ||
-	    (searches && !bind_is_instant(bind_instant_of(in, ast_argument(call, 1)))))
+	    !is_array_of_instants(in, ast_argument(call, 0)))
+		return false;
+	if (searches)
+		bind_instant_convert_constant(in, ast_argument(call, 1));
+	if (searches && !bind_is_instant(bind_instant_of(in, ast_argument(call, 1))))
 		return false;
 	bind_instant_argument_to_utc(in, call, 0);
 	if (searches)

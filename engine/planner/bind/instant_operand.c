@@ -68,6 +68,11 @@ static bool has_unknown_zone(const json_t *e)
 	return text_of(e).len && types_has_unknown_zone(text_of(e));
 }
 
+bool bind_literal_has_zone(const json_t *e)
+{
+	return has_offset(e, &(struct types_timestamp){ 0 }) || has_unknown_zone(e);
+}
+
 /* Returns the seconds since 1970 that e shows as a time of the session's named zone, or NULL. */
 static json_t *unix_time_of(const struct instants *in, const json_t *e)
 {
@@ -211,7 +216,7 @@ static bool is_repeated_cast(const struct instants *in, const json_t *e)
 	       data_zone_convert(&time.zone, &zone, &time.local) && repeats(&zone, time.local);
 }
 
-static void convert_constant(const struct instants *in, json_t *e)
+void bind_instant_convert_constant(const struct instants *in, json_t *e)
 {
 	static const int64_t first_us = -62135596800LL * 1000000,
 			     last_us = 253402214400LL * 1000000;
@@ -246,7 +251,7 @@ void bind_instant_convert_constants(const struct instants *in, const json_t *ope
 	DATA_EACH(operand, operands)
 		has_instant = has_instant || bind_is_instant(bind_instant_of(in, operand));
 	DATA_EACH(operand, has_instant ? operands : NULL)
-		convert_constant(in, operand);
+		bind_instant_convert_constant(in, operand);
 }
 
 void bind_instant_convert_untyped(const struct instants *in, const json_t *operands)

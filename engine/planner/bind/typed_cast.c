@@ -12,6 +12,7 @@
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/strict.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_time.h"
 #include "lib/base/mem.h"
@@ -83,6 +84,7 @@ int bind_typed_cast(struct typed *t, json_t *e, struct types_type *ret)
 	const bool tries = data_get_bool(e, "try_cast", false);
 	_cleanup_json_ json_t *operand = tries ? NULL : bind_check_operand(t, child, from, *ret);
 	rc = convert_operand(t, e, from, ret);
+	*ret = bind_zone_inherited(from, *ret);
 	if (tries && (types_is_time(*ret) || ret->nested))
 		(void)plan_tolerate_short_years(e);
 	if (rc == 0 && !tries && (types_is_numeric(*ret) || types_is_decimal(*ret)))

@@ -168,8 +168,6 @@ static int match(struct typed *t, json_t *e, enum ast_trino mark, struct types_t
 	json_t *const both[] = { a, b };
 	const enum types_use use = bind_typed_use(comparison);
 	struct types_type common;
-	bind_zone_read(t, a, x, y);
-	bind_zone_read(t, b, y, x);
 	bind_take_type(a, &x, y);
 	bind_take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
@@ -211,6 +209,7 @@ static int compare(struct typed *t, json_t *e)
 	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
 		return rc;
 	struct types_type types[] = { x, y };
+	bind_zone_read_all(t, both, types, 2);
 	if (bind_standard_literals(t, use, both, types, 2) < 0)
 		return t->err->code;
 	x = types[0];
@@ -234,6 +233,8 @@ json_t *bind_typed_equality(struct typed *t, json_t *a, struct types_type x, jso
 {
 	json_t *e = ast_new_compare("COMPARE_EQUAL", a, b);
 	const bool strict = t->strict;
+	bind_zone_read(t, a, x, y);
+	bind_zone_read(t, b, y, x);
 	t->strict = false;
 	const int rc = match(t, e, AST_TRINO_NONE, x, y);
 	t->strict = strict;
@@ -273,17 +274,6 @@ static void read_truths(json_t **items, struct types_type *types, size_t n)
 		bind_read_truth(items[i], &types[i], types_of(TYPES_BOOLEAN));
 }
 
-/* Beside an instant, all strings of the list are compared as times. */
-static void read_zones(const struct typed *t, json_t **items, const struct types_type *types,
-                       size_t n)
-{
-	size_t instant = 0;
-	while (instant < n && !types[instant].origin.zone)
-		instant++;
-	for (size_t i = 0; instant < n && i < n; i++)
-		bind_zone_read(t, items[i], types[i], types[instant]);
-}
-
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
 static int members(struct typed *t, enum types_use use, json_t **items, size_t n,
                    struct types_type *ret)
@@ -302,6 +292,7 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		rc = bind_typed_expr(t, items[i], &types[i]);
 	if (rc < 0 || bind_compare_prepared_dates(t, use, items, types, n, dates))
 		return rc;
+	bind_zone_read_all(t, items, types, n);
 	if (bind_standard_literals(t, use, items, types, n) < 0)
 		return t->err->code;
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
@@ -318,7 +309,6 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	*ret = common;
-	read_zones(t, items, types, n);
 	for (size_t i = 1; i < n; i++)
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||

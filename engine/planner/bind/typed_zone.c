@@ -1,9 +1,11 @@
 #include "engine/planner/bind/typed_zone.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/planner/bind/instant_operand.h"
 #include "engine/planner/bind/instants.h"
 #include "engine/planner/bind/scan_columns.h"
 #include "engine/planner/query/copies.h"
@@ -43,16 +45,35 @@ static char *fixed_zone(const struct plan_query *q)
 	return NULL;
 }
 
-struct types_type bind_zone_of_call(struct typed *t, const json_t *call, struct types_type type)
+static struct types_type zone_of_shift(struct typed *t, const json_t *call, struct types_type type)
 {
-	if (!data_is(call, "function_name", PLAN_SHIFT_ZONE))
-		return type;
 	const json_t *from = ast_argument(call, 1);
 	const json_t *to = ast_argument(call, 2);
 	const bool may_be_fixed = data_is(from, "literal.text", "UTC") &&
 	                          data_is(to, "literal.text", BIND_FIXED_ZONE);
 	autofree char *fixed = may_be_fixed ? fixed_zone(t->q) : NULL;
 	return in_zone(t, type, fixed ? fixed : plan_constant(to, "STRING"));
+}
+
+struct types_type bind_zone_inherited(struct types_type from, struct types_type type)
+{
+	if (from.kind == TYPES_DATETIME && type.kind == TYPES_DATETIME && !type.origin.zone)
+		type.origin.zone = from.origin.zone;
+	return type;
+}
+
+struct types_type bind_zone_of_call(const struct typed_call *c, const char *name,
+                                    struct types_type type)
+{
+	if (strcmp(name, PLAN_SHIFT_ZONE) == 0)
+		return zone_of_shift(c->t, c->e, type);
+	if (strcmp(name, "roost_convert_tz") == 0)
+		return type;
+	/* A later time may only choose the result, as in max_by(). */
+	for (size_t i = 0; i < c->n; i++)
+		if (c->types[i].kind == TYPES_DATETIME)
+			return bind_zone_inherited(c->types[i], type);
+	return type;
 }
 
 static bool meets_instant(struct types_type type, struct types_type other)
@@ -70,8 +91,19 @@ static void localize(const struct typed *t, json_t *e, struct types_type instant
 void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
                     struct types_type other)
 {
-	if (meets_instant(type, other) && !bind_is_one_of(ast_class(e), "CONSTANT SLOT"))
+	if (meets_instant(type, other) &&
+	    (!bind_is_one_of(ast_class(e), "CONSTANT SLOT") || bind_literal_has_zone(e)))
 		localize(t, e, other);
+}
+
+void bind_zone_read_all(const struct typed *t, json_t *const *items, const struct types_type *types,
+                        size_t n)
+{
+	size_t instant = 0;
+	while (instant < n && !types[instant].origin.zone)
+		instant++;
+	for (size_t i = 0; instant < n && i < n; i++)
+		bind_zone_read(t, items[i], types[i], types[instant]);
 }
 
 void bind_zone_read_column(struct typed *t, json_t *query, const struct typed_row *row, size_t i,
