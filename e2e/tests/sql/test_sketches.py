@@ -109,6 +109,13 @@ def test_an_imported_hll_merges_with_new_values(sql):
     assert sql(f"SELECT hll_union_agg(h) FROM ({imported} UNION ALL SELECT hll_hash(x) FROM {series(50, 160)}) t") == ((160,),)
 
 
+@pytest.mark.parametrize("sketch", ["hll_union(hll_hash(x))", "bitmap_union(to_bitmap(x))"])
+def test_ndv_counts_the_members_of_sketches(sql, sketch):
+    sketches = f"SELECT {sketch} s FROM {series(1, 100)} GROUP BY x % 3"
+    assert sql(f"SELECT ndv(s), approx_count_distinct(s) FROM ({sketches}) t") == ((100, 100),)
+    assert sql(f"SELECT DISTINCT ndv(s) OVER () FROM ({sketches}) t") == ((100,),)
+
+
 def test_hlls_of_different_hash_functions_do_not_merge(sql):
     imported, array = "hll_deserialize(hll_serialize(hll_hash(1)))", "hll_union(CAST(hll_hash(2) AS STRING))"
     with pytest.raises(pymysql.MySQLError, match="hash functions differ"):

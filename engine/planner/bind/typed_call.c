@@ -414,9 +414,10 @@ static int others(struct typed *t, json_t *e)
 static bool passes_on(const char *name, size_t i, size_t n)
 {
 	return i ? strcmp(name, "if") == 0
-	         : n <= 2 && bind_is_one_of(name,
-	                                    "any_value arg_max_null arg_min_null count first_value "
-	                                    "lag last_value lead nth_value typeof");
+	         : n <= 2 && bind_is_one_of(
+				     name,
+				     "any_value approx_count_distinct arg_max_null arg_min_null "
+				     "count first_value lag last_value lead nth_value typeof");
 }
 
 static bool takes_bigint(const char *name, const struct plan_defined *native, size_t i)

@@ -29,7 +29,7 @@ int bind_typed_orders(struct typed *t, json_t *orders)
 	return 0;
 }
 
-/* count(DISTINCT x) counts the members of the sketches, as in StarRocks. */
+/* count(DISTINCT x) and ndv(x) count the members of the sketches, as in StarRocks. */
 static void count_members(const struct typed_call *c)
 {
 	const bool exact = c->types[0].kind == TYPES_BITMAP;
@@ -43,7 +43,10 @@ static void count_members(const struct typed_call *c)
 
 bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct types_type *ret)
 {
-	if (c->n == 1 && strcmp(name, "count") == 0 && data_get_bool(c->e, "distinct", false) &&
+	const bool counts_distinct =
+		strcmp(name, "approx_count_distinct") == 0 ||
+		(strcmp(name, "count") == 0 && data_get_bool(c->e, "distinct", false));
+	if (c->n == 1 && counts_distinct &&
 	    (c->types[0].kind == TYPES_BITMAP || c->types[0].kind == TYPES_HLL)) {
 		count_members(c);
 		*ret = types_of(TYPES_BIGINT);
