@@ -70,6 +70,16 @@ def test_other_strings_may_stand_beside_a_date(engine, other, cast):
     assert engine.sql(PERIODS.format(other, "2026-04-30") + DAYS + f"day <= (SELECT {cast}(z AS DATE) FROM p WHERE n = 2)") == ((2,),)
 
 
+@pytest.mark.parametrize(("other", "date", "converted"), [
+    ("0000-00-00", "2026-04-30", "max(CAST(z AS DATE)) FROM p WHERE z <> '0000-00-00'"),
+    ("9999-99-99", "2026-04-30", "min(CAST(z AS DATE)) FROM p WHERE z <> '9999-99-99'"),
+    ("2026-04-31", "2026-04-30", "max(CAST(nullif(z, '2026-04-31') AS DATE)) FROM p"),
+    ("40010000", "20260430", "CAST(z AS DATE) FROM p WHERE n = 2"), ("1000000.00", "2026-04-30", "CAST(z AS DATE) FROM p WHERE n = 2"),
+    ("2026-03-31", "30.04.2026", "str_to_date(z, '%d.%m.%Y') FROM p WHERE n = 2")])
+def test_a_string_that_is_not_converted_does_not_fail(engine, other, date, converted):
+    assert engine.sql(PERIODS.format(other, date) + DAYS + f"day <= (SELECT {converted})") == ((2,),)
+
+
 def test_temporary_partitions_cannot_take_a_protected_name(engine):
     for statement in ("CREATE USER owner", "GRANT ALL ON DATABASE d TO owner", "GRANT ALL ON ALL TABLES IN DATABASE d TO owner",
                       "CREATE ROW ACCESS POLICY d.german AS (e STRING) RETURNS BOOLEAN -> e = 'DE' OR is_role_in_session('root')",

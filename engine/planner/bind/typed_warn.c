@@ -324,8 +324,8 @@ static json_t *literal_for_column(void *varying, json_t *node)
 	               : NULL;
 }
 
-/* Returns a new array of the date literals that define a column. It is empty if its strings are short or differ in length, as in a list
- * of settings of which a filter chooses the date. */
+/* Returns a new array of the date literals that define a column. It is empty if its strings differ in format, as in a list of settings
+ * of which a filter chooses the date. */
 static json_t *listed_dates(const struct typed *t, json_t *column)
 {
 	_cleanup_json_ json_t *definitions = json_pack("[O]", column);
@@ -336,16 +336,25 @@ static json_t *listed_dates(const struct typed *t, json_t *column)
 		const char *text = plan_constant(definition, "STRING");
 		if (!text)
 			continue;
-		if (strlen(text) < strlen("yyyymmdd") ||
-		    (previous && strlen(text) != strlen(previous))) {
+		if (previous && !ast_has_same_format(text, previous)) {
 			(void)json_array_clear(dates);
 			break;
 		}
 		previous = text;
-		if (ast_date_literal(definition) && json_array_size(dates) < LISTED_MAX)
+		if (ast_date_literal(definition) && ast_is_meant_as_date(text) &&
+		    json_array_size(dates) < LISTED_MAX)
 			(void)json_array_append(dates, definition);
 	}
 	return dates;
+}
+
+/* A call such as nullif() or replace() may keep an invalid string from the parser. */
+static bool parses_column(const json_t *time)
+{
+	_cleanup_json_ json_t *e = ast_expanded(time);
+	json_t *parser = NULL;
+	return ast_walk(e, stop_at_date_parser, (void *)&parser, NULL) < 0 &&
+	       ast_is(ast_argument(parser, 0), "COLUMN_REF");
 }
 
 /* Appends the failure of a time whose columns and subqueries provide constants. Returns false for any other time. */
@@ -361,7 +370,7 @@ static bool add_constant_failure(const struct typed *t, const json_t *time, json
 static void add_listed_failures(const struct typed *t, json_t *time, json_t *failures)
 {
 	struct varying v = { .typed = t };
-	if (ast_walk(time, stop_at_varying_column, &v, NULL) >= 0)
+	if (ast_walk(time, stop_at_varying_column, &v, NULL) >= 0 || !parses_column(time))
 		return;
 	_cleanup_json_ json_t *dates = listed_dates(t, v.column);
 	DATA_EACH(date, dates) {
