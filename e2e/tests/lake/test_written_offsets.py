@@ -148,7 +148,8 @@ def test_an_invalid_text_fails(lake, table, column, value):
 def test_zone_names(lake, table):
     texts = {"2026-03-01 10:00:00 America/New_York": "15:00", "2026-07-01 12:30:00 America/Lima": "17:30",
              "2026-03-01 10:00:00 UTC": "10:00", "2026-07-01 14:00:00.5 america/new_york": "18:00",
-             "2026-07-01 3:00:00 PM Europe/Berlin": "13:00"}
+             "2026-07-01 3:00:00 PM Europe/Berlin": "13:00", "2026-03-01T10:00:00+01:00[Europe/Paris]": "09:00",
+             "2026-03-01 10:00:00 -0600 CST": "16:00"}
     rows = ", ".join(f"({k}, '{text}', ['{text}'])" for k, text in enumerate(texts))
     write(lake, table, f"INSERT INTO # (k, t, l) VALUES {rows}", "Asia/Tokyo")
     assert stored(table, lambda row: {f"{row['t']:%R}", f"{row['l'][0]:%R}"}) == {k: {utc} for k, utc in enumerate(texts.values())}
@@ -163,7 +164,7 @@ def one_row_a_day(lake):
     table = lake.judges["glue"].create_table("d.days", SCHEMA)
     table.update_spec().add_field("t", DayTransform(), "day").commit()
     rows = "(1, '2026-03-01 10:00:00Z'), (2, '2026-03-05 10:00:00Z'), (3, '2026-03-09 10:00:00Z')"
-    write(lake, table, f"INSERT INTO # (k, t, l) SELECT k, x, [x] FROM (VALUES {rows}) v (k, x)")
+    write(lake, table, f"INSERT INTO # (k, t, s, l) SELECT k, x, row(x, x), [x] FROM (VALUES {rows}) v (k, x)")
     return "glue.d.days"
 
 
@@ -175,7 +176,8 @@ def one_row_a_day(lake):
     "(SELECT k, max(t) AS t FROM # GROUP BY k) g WHERE t = trim({})", "# WHERE coalesce(t, now()) = trim({})",
     "#, (SELECT {} AS z) p WHERE nullif(t, z) IS NULL", "# WHERE k = 1 AND if(k > 5, t, {}) = t", "# WHERE t + INTERVAL 0 DAY = {}",
     "# WHERE months_add(t, 0) IN ({}, NULL)", "# WHERE date_trunc('hour', t) = trim({})", "# WHERE CAST(t AS DATETIME) = trim({})",
-    "# WHERE timestampdiff(SECOND, t, {}) = 0", "# WHERE seconds_diff(trim({}), t) = 0", "# WHERE array_contains(l, {})"])
+    "# WHERE timestampdiff(SECOND, t, {}) = 0", "# WHERE seconds_diff(trim({}), t) = 0", "# WHERE array_contains(l, {})",
+    "# WHERE array_position(l, trim({})) = 1", "# WHERE s.t = trim({})"])
 def test_the_zone_of_a_compared_string(lake, days, query):
     query = "SELECT k FROM " + query.replace("#", days)
     for zone in "+00:00", "+08:00", ZONE:
@@ -186,10 +188,26 @@ def test_the_zone_of_a_compared_string(lake, days, query):
         lake.refused(query.replace("{}", "'2026-03-01 04:00:00 CST'"), "a region's name", **session)
 
 
+@pytest.mark.parametrize("zone", ["+08:00", ZONE])
+def test_members_meet_a_string_column(lake, zone):
+    schema = SCHEMA.append(pa.field("z", pa.string()))
+    table = lake.judges["glue"].create_table(f"d.t{next(NUMBERS)}", schema)
+    write(lake, table, f"INSERT INTO # SELECT k, x, row(x, x), [x], map{{'a': x}}, x FROM {SOURCE} WHERE k = 3")
+    for member in "l[1]", "m['a']", "s.t", "array_max(l)", "x", "s.clock":
+        query = f"SELECT k FROM glue.d.{table.name()[-1]}, unnest(l) u (x) WHERE {member} = z"
+        assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((3,),), member
+
+
 @pytest.mark.parametrize("time", ["convert_tz(t, '+08:00', '+01:00')", "max_by(CAST('2026-03-01 11:00:00' AS DATETIME), t)"])
 def test_a_time_of_another_zone_ignores_an_offset(lake, days, time):
     query = f"SELECT k FROM {days} GROUP BY k, t HAVING k = 1 AND {time} = '2026-03-01 11:00:00+01:00'"
     assert lake.sql(query, init_command="SET time_zone = '+08:00'") == ((1,),)
+
+
+@pytest.mark.parametrize("condition", ["n IN (z, t)", "n BETWEEN z AND t"])
+def test_a_local_time_ignores_an_offset_although_its_list_has_an_instant(lake, days, condition):
+    values = "SELECT CAST('2026-03-01 11:00:00' AS DATETIME) AS n, trim('2026-03-01 11:00:00+01:00') AS z"
+    assert lake.sql(f"SELECT k FROM {days}, ({values}) v WHERE k = 1 AND {condition}", init_command="SET time_zone = '+08:00'") == ((1,),)
 
 
 @pytest.mark.parametrize("zone", ["+00:00", ZONE])
@@ -210,15 +228,49 @@ def test_the_zone_of_a_parameter(lake, days):
             assert cursor.fetchall() == [(1,)], text
 
 
-def test_a_policy_reads_a_string_alike_in_every_zone(lake, table):
+@pytest.mark.parametrize("cutoff", ["'2026-03-01T12:00:00+02:00'", "'2026-03-01 04:00:00 America/Chicago'",
+                                    "(SELECT max(z) FROM own.cutoff)", "concat('2026-03-01T', '12:00:00+02:00')"])
+def test_a_policy_reads_a_string_alike_in_every_zone(lake, table, cutoff):
     name = table.name()[-1]
     write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 09:00:00Z'), (2, '2026-03-01 11:00:00Z')")
-    lake.sql("CREATE DATABASE own")
-    lake.sql("CREATE ROW ACCESS POLICY own.early AS (t DATETIME) RETURNS BOOLEAN -> t < concat('2026-03-01T', '12:00:00+02:00')")
-    lake.sql(f"ALTER TABLE glue.d.{name} ADD ROW ACCESS POLICY own.early ON (t)")
+    lake.sql("CREATE DATABASE IF NOT EXISTS own")
+    lake.sql("CREATE TABLE IF NOT EXISTS own.cutoff AS SELECT '2026-03-01T12:00:00+02:00' AS z")
+    lake.sql(f"CREATE ROW ACCESS POLICY own.{name} AS (t DATETIME) RETURNS BOOLEAN -> t < {cutoff}")
+    lake.sql(f"ALTER TABLE glue.d.{name} ADD ROW ACCESS POLICY own.{name} ON (t)")
     for zone in "UTC", "+00:00", "+08:00", "-08:00", ZONE:
-        query = f"SELECT k FROM glue.d.{name} WHERE t > '2026-01-01T00:00:00+01:00'"
+        session = {"init_command": f"SET time_zone = '{zone}'"}
+        for condition in "true", "t > '2026-01-01T00:00:00+01:00'":
+            assert lake.sql(f"SELECT k FROM glue.d.{name} WHERE {condition}", **session) == ((1,),), zone
+        lake.refused(f"INSERT INTO glue.d.{name} (t) VALUES ('2026-03-01 10:30:00Z')", "1142", **session)
+        lake.refused(f"UPDATE glue.d.{name} SET t = '2026-03-01 10:30:00Z'", "1142", **session)
+    write(lake, table, "UPDATE # SET t = '2026-03-01 09:30:00Z'", "UTC")
+
+
+def test_a_masked_instant_keeps_its_zone(lake, table):
+    name = table.name()[-1]
+    write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 09:00:00Z')")
+    lake.sql("CREATE DATABASE IF NOT EXISTS own")
+    lake.sql("CREATE MASKING POLICY own.past AS (t DATETIME) RETURNS DATETIME -> CASE WHEN t < '2026-03-06' THEN t END")
+    lake.sql(f"ALTER TABLE glue.d.{name} MODIFY COLUMN t SET MASKING POLICY own.past")
+    for zone in "UTC", "+08:00", ZONE:
+        query = f"SELECT k FROM glue.d.{name} WHERE t = trim('2026-03-01 10:00:00+01:00')"
         assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((1,),), zone
+
+
+def test_a_view_that_dropped_offsets_at_level_20_becomes_stale():
+    with Lake(be=1, cn=0, hive=False, fe_conf="roost_feature_level_hold = 20\n") as lake:
+        table = lake.judges["glue"].create_table("d.held", pa.schema({"t": INSTANT, "z": pa.string()}))
+        table.append(pa.table({"t": pa.array([instants()[3]], INSTANT), "z": [TEXTS[3]]}))
+        query = "SELECT count(*) AS n FROM glue.d.held WHERE t = z"
+        for statement in ("CREATE DATABASE own", f"CREATE MATERIALIZED VIEW own.v REFRESH DEFERRED MANUAL AS {query}",
+                          "REFRESH MATERIALIZED VIEW own.v WITH SYNC MODE"):
+            lake.sql(statement)
+        assert lake.sql(query) == ((0,),)
+        lake.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
+        lake.wait("the level rises", lambda: lake.sql("SELECT count(*) FROM glue.d.held WHERE t = trim(z)") == ((1,),))
+        assert lake.sql(query) == ((1,),)
+        lake.sql("REFRESH MATERIALIZED VIEW own.v WITH SYNC MODE")
+        assert lake.sql("SELECT n FROM own.v") == ((1,),)
 
 
 def test_several_unnested_arrays(lake, table):

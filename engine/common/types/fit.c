@@ -277,6 +277,14 @@ enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret)
 	const enum types_fit fit = read_timestamp(text, ret, &rest);
 	if (!rest.len)
 		return fit;
+	/* Java and Go write a name after the offset: +01:00[Europe/Paris], -0600 CST. */
+	size_t n = 0;
+	while (n < rest.len && rest.p[n] != '[' && rest.p[n] != ' ')
+		n++;
+	ret->zoned = (rest.p[0] == '+' || rest.p[0] == '-' || rest.p[0] == 'Z') &&
+	             read_offset((struct str){ rest.p, n }, &ret->offset);
+	if (ret->zoned)
+		return fit;
 	int64_t utc = ret->micros;
 	if (!memchr(rest.p, '/', rest.len) || !data_zone_find(rest, &zone) ||
 	    !data_zone_convert(&zone, &(struct data_zone){ 0 }, &utc))
@@ -284,6 +292,16 @@ enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret)
 	ret->zoned = true;
 	ret->offset = (int)((ret->micros - utc) / SECOND_US);
 	return fit;
+}
+
+bool types_fit_local(struct str text, const struct data_zone *zone, int64_t *ret)
+{
+	struct types_timestamp time;
+	if (types_fit_instant(text, &time) == TYPES_INVALID || !time.zoned)
+		return false;
+	*ret = time.micros;
+	return data_zone_convert(&(struct data_zone){ .offset = time.offset }, zone, ret) &&
+	       types_is_datetime(*ret);
 }
 
 bool types_has_unknown_zone(struct str text)

@@ -22,10 +22,19 @@ struct types_timestamp {
 };
 /* The formats of types_time_of(), optionally followed by AM or PM and by Z, UTC or an offset. Any other suffix is truncated. */
 enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret);
-/* Also reads a region's name, such as America/New_York, as its offset at that time. Any other suffix is invalid, because it may be
+/* Also reads a region's name, such as America/New_York, as its offset at that time, and skips a name after an offset. Any other suffix is invalid, because it may be
  * an ambiguous abbreviation such as CST. */
 enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret);
 /* Whether the text is a valid time with such a suffix. */
 bool types_has_unknown_zone(struct str text);
+/* Returns whether the text has a zone of its own, and its instant is a DATETIME in `zone`, which *ret then is. */
+struct data_zone;
+bool types_fit_local(struct str text, const struct data_zone *zone, int64_t *ret);
+
+/* The years 0 to 9999. */
+static inline bool types_is_datetime(int64_t micros)
+{
+	return micros >= -62167219200000000 && micros < 253402300800000000;
+}
 
 #endif

@@ -11,12 +11,6 @@ typedef const struct duck_vector *vectors;
 enum { SECOND = 1000000, FORMAT_MAX = 128 };
 #define UNIX_SECONDS_MAX 253402243199 /* StarRocks' limit: the end of 9999 in +16:00 */
 
-/* The years 0 to 9999. */
-static inline bool in_range(int64_t micros)
-{
-	return micros >= -62167219200000000 && micros < 253402300800000000;
-}
-
 /* The zone of the previous row, which most rows share. */
 struct recent {
 	const duckdb_string_t *name;
@@ -57,7 +51,7 @@ static inline bool convert_tz(vectors v, idx_t at, struct recent *zones, int64_t
 	const struct data_zone *from = zone_at(&v[1], at, &zones[0]),
 			       *to = zone_at(&v[2], at, &zones[1]);
 	*ret = DUCK_AT(int64_t, v, at);
-	return from && to && data_zone_convert(from, to, ret) && in_range(*ret);
+	return from && to && data_zone_convert(from, to, ret) && types_is_datetime(*ret);
 }
 VECTORIZE(convert_tz)
 
@@ -97,21 +91,19 @@ VECTORIZE(shift_text)
 static bool local_text(vectors v, idx_t at, struct recent *zone, vectors out)
 {
 	const struct str text = duck_text_at(v, at);
-	struct types_timestamp time;
 	const struct data_zone *to = zone_at(&v[1], at, zone);
-	char local[TYPES_TIME_TEXT];
-	const bool valid = types_fit_instant(text, &time) != TYPES_INVALID;
+	int64_t micros = 0;
+	if (to && types_fit_local(text, to, &micros)) {
+		char local[TYPES_TIME_TEXT];
+		types_time_text(micros, false, local);
+		return duck_put_text(out, at, str_of(local));
+	}
 	/* The value is not quoted, because it may be of a table that only a view can read. */
-	if (!valid && types_has_unknown_zone(text))
+	if (types_has_unknown_zone(text))
 		return duck_refuse(
 			"Cannot compare a timestamptz with text whose zone is neither an "
 			"offset nor a region's name");
-	if (!valid || !time.zoned || !to ||
-	    !data_zone_convert(&(struct data_zone){ .offset = time.offset }, to, &time.micros) ||
-	    !in_range(time.micros))
-		return duck_put_text(out, at, text);
-	types_time_text(time.micros, false, local);
-	return duck_put_text(out, at, str_of(local));
+	return duck_put_text(out, at, text);
 }
 
 static bool local_text_vector(vectors v, idx_t n, vectors out)
@@ -155,8 +147,8 @@ static inline bool to_datetime(vectors v, idx_t at, struct recent *zones, int64_
 	                                                          : scale == 3 ? 1000
 	                                                                       : scale == 6;
 	return zone && unit && !__builtin_mul_overflow(DUCK_AT(int64_t, v, at), unit, ret) &&
-	       in_range(*ret) && data_zone_convert(&(struct data_zone){ 0 }, zone, ret) &&
-	       in_range(*ret);
+	       types_is_datetime(*ret) && data_zone_convert(&(struct data_zone){ 0 }, zone, ret) &&
+	       types_is_datetime(*ret);
 }
 VECTORIZE(to_datetime)
 

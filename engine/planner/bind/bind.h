@@ -104,6 +104,8 @@ struct bind_catalog { /* where tables come from */
 	unsigned overflow;           /* BIND_WRAPS and the like */
 	struct bind_fitting fitting; /* exempt from BIND_WIDENS_DECIMALS */
 	unsigned disabled_rules;     /* The bound query inherits this mask of enum plan_rule. */
+	/* The workers may lack roost_local_text(). The binder leaves it out, so that the digest of a materialized view changes with its result. */
+	bool is_before_21;
 	bool normalizes; /* Views are merged into their readers, and unread columns are dropped. */
 	bool streams;    /* The query cannot run again once it has sent rows. */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */

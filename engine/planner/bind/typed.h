@@ -72,7 +72,8 @@ struct typed {
 	bool defers_failure; /* Another operand of an AND, OR, CASE or if() may decide the result. */
 	const json_t *choice; /* the innermost CASE or if() around the expression at hand */
 	json_t *zones;        /* the names that origin.zone counts from 1 (typed_zone.h) */
-	json_t *probes;       /* for the catalog's check_types, or NULL */
+	json_t *local_members; /* the names of the members without instants, in structs that have a zone */
+	json_t *probes;        /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
 
@@ -191,7 +192,8 @@ struct typed_call { /* whose arguments have their types */
 /* typed_items.c: a macro passes large arguments to a lambda in a row(), whose type has no room for their origins. So the call of row()
  * notes them for the struct_extract() of the lambda's parameter. */
 void bind_typed_note_fields(const struct typed_call *c, struct types_type row);
-struct types_origin bind_typed_field_origin(const struct typed_call *c);
+struct types_origin bind_typed_field_origin(const struct typed_call *c,
+                                            struct types_origin inherited);
 /* typed_body.c: a CALL, and an ARGUMENT in its body. */
 int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret);
 struct types_type bind_typed_argument(const struct typed *t, const json_t *e);

@@ -4,6 +4,7 @@
 
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/common/types/decimal256.h"
@@ -100,15 +101,16 @@ void bind_typed_note_fields(const struct typed_call *c, struct types_type row)
 	}
 }
 
-struct types_origin bind_typed_field_origin(const struct typed_call *c)
+struct types_origin bind_typed_field_origin(const struct typed_call *c,
+                                            struct types_origin inherited)
 {
 	int64_t place = 0;
 	if (json_array_size(json_object_get(c->args[0], "column_names")) != 1 ||
 	    !c->types[0].nested || !ast_int(c->args[1], &place))
-		return (struct types_origin){ 0 };
+		return inherited;
 	autofree char *key = xasprintf("%s.%zu", c->types[0].nested, (size_t)place);
 	const struct types_type *field = map_get(c->t->columns, key);
-	return field ? field->origin : (struct types_origin){ 0 };
+	return field ? field->origin : inherited;
 }
 
 struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name)
@@ -118,7 +120,9 @@ struct types_type bind_typed_field(struct typed *t, struct types_type of, const 
 	int64_t place = 0;
 	if (p.shape != TYPES_STRUCT || (!text && !ast_int(name, &place)))
 		return types_of(TYPES_UNKNOWN);
-	return part_of(t, of, text ? types_find(&p, text) : (size_t)place - 1);
+	const size_t at = text ? types_find(&p, text) : (size_t)place - 1;
+	const char *member = at < p.of.n ? p.of.v[at].name : NULL;
+	return bind_zone_of_member(t, of, member ? member : "", part_of(t, of, at));
 }
 
 void bind_typed_by_place(json_t *e, json_t *const *args, struct types_type of)
@@ -346,6 +350,7 @@ static void compare_with_items(struct typed *t, json_t *e, struct types_type *ty
                                struct types_type item)
 {
 	const enum typed_place place = t->place;
+	bind_zone_read(t, e, *type, item);
 	if (!plan_constant(e, "STRING") || place == TYPED_FROM_COLUMN)
 		return;
 	t->place = TYPED_COMPARED;

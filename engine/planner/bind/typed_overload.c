@@ -319,7 +319,7 @@ static bool extremes(const struct typed_call *c, struct types_type *ret)
 static bool field(const struct typed_call *c, struct types_type *ret)
 {
 	*ret = bind_typed_field(c->t, c->types[0], c->args[1]);
-	ret->origin = bind_typed_field_origin(c);
+	ret->origin = bind_typed_field_origin(c, ret->origin);
 	bind_typed_by_place(c->e, c->args, c->types[0]);
 	return true;
 }

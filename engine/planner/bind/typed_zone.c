@@ -3,6 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine/common/formats/field.h"
+#include "engine/common/types/fit.h"
+#include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/instant_operand.h"
@@ -10,6 +13,7 @@
 #include "engine/planner/bind/scan_columns.h"
 #include "engine/planner/query/copies.h"
 #include "lib/data/json.h"
+#include "lib/data/zone.h"
 
 enum { ZONE_MASK = (1 << 15) - 1 }; /* A statement has the zones of its session and policies. */
 
@@ -28,11 +32,43 @@ static struct types_type in_zone(struct typed *t, struct types_type type, const 
 	return type;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
+static void note_local_members(struct typed *t, const json_t *field)
+{
+	DATA_EACH(kid, field_kids(field))
+		if (plan_has_instants(kid))
+			note_local_members(t, kid);
+		else if (data_is(field, "kind", "struct"))
+			json_array_append(t->local_members, json_object_get(kid, "name"));
+}
+
+static char *zone_of_members(struct typed *t, const struct plan_table *table, const char *column)
+{
+	const json_t *field = field_by_name(field_kids(table->lake), column);
+	if (!plan_has_instants(field) || json_object_get(field, "copy_of"))
+		return NULL;
+	note_local_members(t, field);
+	return bind_zone_of_table(table);
+}
+
+struct types_type bind_zone_of_member(const struct typed *t, struct types_type of, const char *name,
+                                      struct types_type type)
+{
+	DATA_EACH(local, of.origin.zone ? t->local_members : NULL)
+		if (str_caseeqs(data_str(local), name))
+			return type;
+	type.origin.zone = of.origin.zone;
+	return type;
+}
+
 struct types_type bind_zone_of_scanned(struct typed *t, const struct plan_table *table,
                                        const char *column, struct types_type type)
 {
-	autofree char *zone =
-		type.kind == TYPES_DATETIME ? bind_zone_of_column(table, column) : NULL;
+	autofree char *zone = NULL;
+	if (type.kind == TYPES_DATETIME)
+		zone = bind_zone_of_column(table, column);
+	else if (type.nested && table->lake)
+		zone = zone_of_members(t, table, column);
 	return in_zone(t, type, zone);
 }
 
@@ -76,16 +112,31 @@ struct types_type bind_zone_of_call(const struct typed_call *c, const char *name
 	return type;
 }
 
+static bool is_instant(struct types_type type)
+{
+	return type.kind == TYPES_DATETIME && type.origin.zone;
+}
+
 static bool meets_instant(struct types_type type, struct types_type other)
 {
-	return type.kind == TYPES_VARCHAR && other.kind == TYPES_DATETIME && other.origin.zone;
+	return type.kind == TYPES_VARCHAR && is_instant(other);
 }
 
 static void localize(const struct typed *t, json_t *e, struct types_type instant)
 {
-	const json_t *zone = json_array_get(t->zones, instant.origin.zone - 1U);
-	plan_become(e, ast_new_call2("roost_local_text", ast_alias(json_copy(e), ""),
-	                             ast_new_string(json_string_value(zone))));
+	const struct str name = data_str(json_array_get(t->zones, instant.origin.zone - 1U));
+	const char *literal = plan_constant(e, "STRING");
+	struct data_zone zone;
+	int64_t micros = 0;
+	if (literal && data_zone_find(name, &zone) &&
+	    types_fit_local(str_of(literal), &zone, &micros)) {
+		char local[TYPES_TIME_TEXT];
+		types_time_text(micros, false, local);
+		plan_become(e, ast_new_string(local));
+	} else if (!t->catalog->is_before_21) {
+		plan_become(e, ast_new_call2("roost_local_text", ast_alias(json_copy(e), ""),
+		                             ast_new_string(name.p)));
+	}
 }
 
 void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
@@ -99,10 +150,11 @@ void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
 void bind_zone_read_all(const struct typed *t, json_t *const *items, const struct types_type *types,
                         size_t n)
 {
+	/* The others are compared with the first, so only a string there takes their zone. */
 	size_t instant = 0;
-	while (instant < n && !types[instant].origin.zone)
+	while (types[0].kind == TYPES_VARCHAR && instant + 1 < n && !is_instant(types[instant]))
 		instant++;
-	for (size_t i = 0; instant < n && i < n; i++)
+	for (size_t i = 0; i < n; i++)
 		bind_zone_read(t, items[i], types[i], types[instant]);
 }
 

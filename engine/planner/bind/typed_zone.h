@@ -5,9 +5,11 @@
 
 #include "engine/planner/bind/typed.h"
 
-/* These functions return `type`, with a zone if the column, the operand or the call has one. */
+/* These functions return `type`, with a zone if the column, the member, the operand or the call has one. */
 struct types_type bind_zone_of_scanned(struct typed *t, const struct plan_table *table,
                                        const char *column, struct types_type type);
+struct types_type bind_zone_of_member(const struct typed *t, struct types_type of, const char *name,
+                                      struct types_type type);
 struct types_type bind_zone_inherited(struct types_type from, struct types_type type);
 struct types_type bind_zone_of_call(const struct typed_call *c, const char *name,
                                     struct types_type type);

@@ -207,8 +207,6 @@ static json_t *implementation(json_t *node, int level)
 		return ast_new_call1("roost_checked_time", ast_arg(node, 0));
 	if (strcmp(name, "roost_try_time") == 0 && level < META_LEVEL_21)
 		return ast_new_call1("roost_time", ast_arg(node, 0));
-	if (strcmp(name, "roost_local_text") == 0 && level < META_LEVEL_21)
-		return ast_arg(node, 0);
 	if (str_starts(str_of(name), "roost_divide_") && ast_arg_count(node) == 2)
 		return checked_quotient(node);
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/common/exec/exec.h"
+#include "engine/catalog/state/level.h"
 #include "engine/common/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -328,6 +329,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
 	catalog.disabled_rules = q->cx->disabled_rules;
+	catalog.is_before_21 = !meta_level_reached(q->cx->server->meta, META_LEVEL_21);
 	catalog.today = today;
 	catalog.compute = compute;
 	catalog.check_types = types_are_checked() ? check_types : NULL;

@@ -59,6 +59,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 		            (lasting ? BIND_WRAPS : 0),
 		.has_checks = &q->has_checks,
 		.is_row = true,
+		.is_before_21 = !meta_level_reached(q->cx->server->meta, META_LEVEL_21),
 		.sketches = q->sketches,
 		.raises = !lasting && q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW,
 		.strict = !lasting && q->cx->modes & SQL_MODE_STRICT,

@@ -29,11 +29,12 @@ static const char *zone_of(const struct sql_query_context *cx)
 	return *cx->zone ? cx->zone : "UTC";
 }
 
-/* Like the writer, the check prefers a column's UTC copy unless that is NULL. `column` is stolen. */
+/* Like the writer, the check prefers a column's UTC copy unless that is NULL. A shift within one zone still tells the binder
+ * that the value is an instant. `column` is stolen. */
 static json_t *in_zone(const struct arguments *a, json_t *column)
 {
 	const json_t *field = field_by_name(a->row->fields, data_text(column, "column_names.0"));
-	if (!data_is(field, "stored", "TIMESTAMPTZ") || strcmp(a->row->zone, a->zone) == 0)
+	if (!data_is(field, "stored", "TIMESTAMPTZ"))
 		return column;
 	const char *copy = data_get_str(field, "copy");
 	json_t *shifted = plan_shift_zone(column, a->row->zone, a->zone);
