@@ -177,7 +177,8 @@ def one_row_a_day(lake):
     "#, (SELECT {} AS z) p WHERE nullif(t, z) IS NULL", "# WHERE k = 1 AND if(k > 5, t, {}) = t", "# WHERE t + INTERVAL 0 DAY = {}",
     "# WHERE months_add(t, 0) IN ({}, NULL)", "# WHERE date_trunc('hour', t) = trim({})", "# WHERE CAST(t AS DATETIME) = trim({})",
     "# WHERE timestampdiff(SECOND, t, {}) = 0", "# WHERE seconds_diff(trim({}), t) = 0", "# WHERE array_contains(l, {})",
-    "# WHERE array_position(l, trim({})) = 1", "# WHERE s.t = trim({})"])
+    "# WHERE coalesce(t, '9999-12-31T00:00:00Z') <= {}", "# WHERE if(k < 5, t, '2020-01-01') <= trim({})",
+    "# WHERE date_diff('second', t, {}) = 0", "# WHERE array_position(l, trim({})) = 1", "# WHERE s.t = trim({})"])
 def test_the_zone_of_a_compared_string(lake, days, query):
     query = "SELECT k FROM " + query.replace("#", days)
     for zone in "+00:00", "+08:00", ZONE:
@@ -190,12 +191,30 @@ def test_the_zone_of_a_compared_string(lake, days, query):
 
 @pytest.mark.parametrize("zone", ["+08:00", ZONE])
 def test_members_meet_a_string_column(lake, zone):
-    schema = SCHEMA.append(pa.field("z", pa.string()))
+    schema = SCHEMA.append(pa.field("z", pa.string())).append(pa.field("other", pa.struct({"t": pa.timestamp("us"), "clock": INSTANT})))
     table = lake.judges["glue"].create_table(f"d.t{next(NUMBERS)}", schema)
-    write(lake, table, f"INSERT INTO # SELECT k, x, row(x, x), [x], map{{'a': x}}, x FROM {SOURCE} WHERE k = 3")
-    for member in "l[1]", "m['a']", "s.t", "array_max(l)", "x", "s.clock":
+    write(lake, table, f"INSERT INTO # SELECT k, x, row(x, x), [x], map{{'a': x}}, x, row(x, x) FROM {SOURCE} WHERE k = 3")
+    for member in "l[1]", "m['a']", "s.t", "array_max(l)", "x", "s.clock", "other.t", "other.clock":
         query = f"SELECT k FROM glue.d.{table.name()[-1]}, unnest(l) u (x) WHERE {member} = z"
         assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((3,),), member
+
+
+@pytest.mark.parametrize("choice", ["coalesce(t, '9999-12-31')", "greatest(t, '2020-01-01')", "coalesce(t, z)", "coalesce(t, trim(z))"])
+@pytest.mark.parametrize("zone", ["+00:00", "+08:00"])
+def test_a_choice_meets_an_offset_whatever_ran_before(lake, days, choice, zone):
+    query = f"SELECT k FROM {days}, (SELECT '9999-12-31' AS z) p WHERE {choice} > '{{}}' ORDER BY k"
+    session = {"init_command": f"SET time_zone = '{zone}'"}
+    for second in range(5):
+        assert lake.sql(query.format(f"2026-03-07T09:00:0{second}"), **session) == ((3,),)
+    for text in "2026-03-05T09:00:00Z", "2026-03-05T17:00:00+08:00", "2026-03-05T11:00:00+02:00":
+        assert lake.sql(query.format(text), **session) == ((2,), (3,)), text
+
+
+def test_a_difference_from_an_offset_counts_elapsed_time(lake, days):
+    later = "'2026-03-09T05:00:00-05:00'"
+    query = f"SELECT timestampdiff(HOUR, t, {later}), hours_diff({later}, t), date_diff('hour', {later}, t) FROM {days} WHERE k = 2"
+    for zone in "+00:00", "+08:00", ZONE:
+        assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((96, 96, 96),), zone
 
 
 @pytest.mark.parametrize("time", ["convert_tz(t, '+08:00', '+01:00')", "max_by(CAST('2026-03-01 11:00:00' AS DATETIME), t)"])
@@ -228,14 +247,16 @@ def test_the_zone_of_a_parameter(lake, days):
             assert cursor.fetchall() == [(1,)], text
 
 
-@pytest.mark.parametrize("cutoff", ["'2026-03-01T12:00:00+02:00'", "'2026-03-01 04:00:00 America/Chicago'",
-                                    "(SELECT max(z) FROM own.cutoff)", "concat('2026-03-01T', '12:00:00+02:00')"])
-def test_a_policy_reads_a_string_alike_in_every_zone(lake, table, cutoff):
+@pytest.mark.parametrize("body", [
+    "t < '2026-03-01T12:00:00+02:00'", "t < '2026-03-01 04:00:00 America/Chicago'", "t < (SELECT max(z) FROM own.cutoff)",
+    "t < concat('2026-03-01T', '12:00:00+02:00')", "coalesce(t, '2020-01-01') < '2026-03-01T10:00:00Z'",
+    "least(t, '2026-03-01T12:00:00+02:00') = t", "date_diff('second', '2026-03-01T12:00:00+02:00', t) > 0"])
+def test_a_policy_reads_a_string_alike_in_every_zone(lake, table, body):
     name = table.name()[-1]
     write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 09:00:00Z'), (2, '2026-03-01 11:00:00Z')")
     lake.sql("CREATE DATABASE IF NOT EXISTS own")
     lake.sql("CREATE TABLE IF NOT EXISTS own.cutoff AS SELECT '2026-03-01T12:00:00+02:00' AS z")
-    lake.sql(f"CREATE ROW ACCESS POLICY own.{name} AS (t DATETIME) RETURNS BOOLEAN -> t < {cutoff}")
+    lake.sql(f"CREATE ROW ACCESS POLICY own.{name} AS (t DATETIME) RETURNS BOOLEAN -> {body}")
     lake.sql(f"ALTER TABLE glue.d.{name} ADD ROW ACCESS POLICY own.{name} ON (t)")
     for zone in "UTC", "+00:00", "+08:00", "-08:00", ZONE:
         session = {"init_command": f"SET time_zone = '{zone}'"}
@@ -250,10 +271,10 @@ def test_a_masked_instant_keeps_its_zone(lake, table):
     name = table.name()[-1]
     write(lake, table, "INSERT INTO # (k, t) VALUES (1, '2026-03-01 09:00:00Z')")
     lake.sql("CREATE DATABASE IF NOT EXISTS own")
-    lake.sql("CREATE MASKING POLICY own.past AS (t DATETIME) RETURNS DATETIME -> CASE WHEN t < '2026-03-06' THEN t END")
+    lake.sql("CREATE MASKING POLICY own.past AS (t DATETIME) RETURNS DATETIME -> least(t, '2026-03-01T10:00:00+02:00')")
     lake.sql(f"ALTER TABLE glue.d.{name} MODIFY COLUMN t SET MASKING POLICY own.past")
     for zone in "UTC", "+08:00", ZONE:
-        query = f"SELECT k FROM glue.d.{name} WHERE t = trim('2026-03-01 10:00:00+01:00')"
+        query = f"SELECT k FROM glue.d.{name} WHERE t = trim('2026-03-01 09:00:00+01:00')"
         assert lake.sql(query, init_command=f"SET time_zone = '{zone}'") == ((1,),), zone
 
 

@@ -277,7 +277,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 	ret->origin.timestamp =
 		ret->kind == TYPES_DATE && (a.origin.timestamp || b.origin.timestamp);
 	ret->origin.elapsed = ret->kind == TYPES_TIME && (a.origin.elapsed || b.origin.elapsed);
-	if (ret->kind == TYPES_DATETIME)
+	if (ret->kind == TYPES_DATETIME || ret->kind == TYPES_VARCHAR)
 		ret->origin.zone = a.origin.zone ? a.origin.zone : b.origin.zone;
 	return true;
 }

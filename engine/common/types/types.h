@@ -67,7 +67,7 @@ struct types_origin {
 	bool elapsed : 1;      /* a difference of TIMEs, which is an INTERVAL in PostgreSQL */
 	bool quoted : 1;       /* computed from a quoted number, so an overflow widens it */
 	bool untyped : 1;      /* of a quoted literal (parser/ast/untyped.h) */
-	unsigned zone : 15;    /* of a DATETIME that shows an instant (bind/typed_zone.h); else 0 */
+	unsigned zone : 15;    /* of a value that shows an instant (bind/typed_zone.h); else 0 */
 };
 
 struct types_type {

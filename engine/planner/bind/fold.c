@@ -368,3 +368,19 @@ void bind_take_type(json_t *e, struct types_type *type, struct types_type other)
 	if (strcmp(shown, text) != 0)
 		plan_become(e, ast_new_string(shown));
 }
+
+void bind_take_time(json_t *e, struct types_type *types, size_t n)
+{
+	enum types_kind kind = TYPES_DATE;
+	if (types[0].kind != TYPES_VARCHAR)
+		return;
+	for (size_t i = 1; i < n; i++) {
+		if (!types_is_time(types[i]))
+			return;
+		if (types[i].kind == TYPES_DATETIME)
+			kind = TYPES_DATETIME;
+	}
+	bind_take_type(e, &types[0], types_of(kind));
+	if (types_is_time(types[0]))
+		plan_convert(e, types_of(TYPES_VARCHAR), types[0]);
+}

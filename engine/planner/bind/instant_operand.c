@@ -258,7 +258,7 @@ void bind_instant_convert_untyped(const struct instants *in, const json_t *opera
 {
 	_cleanup_json_ json_t *chosen = json_array();
 	DATA_EACH(operand, operands)
-		if (json_object_get(operand, AST_UNTYPED) ||
+		if (json_object_get(operand, AST_UNTYPED) || bind_literal_has_zone(operand) ||
 		    bind_is_instant(bind_instant_of(in, operand)))
 			json_array_append(chosen, operand);
 	bind_instant_convert_constants(in, chosen);
@@ -322,6 +322,24 @@ bool bind_instant_is_fixed_interval(const json_t *e)
 		       (struct str){ called.p + strlen(prefix), called.len - strlen(prefix) });
 }
 
+void bind_instant_subtract(struct instants *in, json_t *call)
+{
+	const size_t n = ast_arg_count(call);
+	json_t *a = ast_argument(call, n - 2), *b = ast_argument(call, n - 1);
+	const bool is_first = bind_is_instant(bind_instant_of(in, a));
+	json_t *other = is_first ? b : a;
+	if (!is_first && !bind_is_instant(bind_instant_of(in, b)))
+		return;
+	if (has_offset(other, &(struct types_timestamp){ 0 }))
+		bind_instant_convert_constant(in, other);
+	else if (!bind_is_instant(bind_instant_of(in, other)))
+		return;
+	if (bind_instant_of(in, other).kind == INSTANT_NEVER)
+		return;
+	bind_instant_argument_to_utc(in, call, n - 2);
+	bind_instant_argument_to_utc(in, call, n - 1);
+}
+
 bool bind_instant_is_epoch(const json_t *call)
 {
 	return bind_is_one_of(bind_callee(call), "epoch standard_epoch") ||
@@ -331,11 +349,8 @@ bool bind_instant_is_epoch(const json_t *call)
 
 static int stop_at_offset(void *east, json_t *node, struct err *err)
 {
-	struct types_timestamp written;
 	(void)err;
-	if (has_offset(node, &written))
-		return -(written.offset != *(int *)east);
-	return -(has_unknown_zone(node) || (*(int *)east && bind_instant_is_epoch(node)));
+	return -(bind_literal_has_zone(node) || (*(int *)east && bind_instant_is_epoch(node)));
 }
 
 bool bind_instant_needs_offset(json_t *tree, int east)

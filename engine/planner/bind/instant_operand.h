@@ -14,7 +14,7 @@ bool bind_literal_has_zone(const json_t *e);
 void bind_instant_convert_constant(const struct instants *in, json_t *e);
 /* The same for each of the compared operands, if one of them is an instant. */
 void bind_instant_convert_constants(const struct instants *in, const json_t *operands);
-/* The same only for the quoted literals of STANDARD_SQL, which would take the instant's type and lose their offset. */
+/* The same only for literals with a zone and the quoted literals of STANDARD_SQL, which would take the instant's type and lose their offset. */
 void bind_instant_convert_untyped(const struct instants *in, const json_t *operands);
 /* Returns whether e converts a Unix time, a time of another zone or a text with a zone to the session's zone. */
 bool bind_instant_is_converted(const struct instants *in, const json_t *e);
@@ -37,3 +37,5 @@ bool bind_instant_is_fixed_interval(const json_t *e);
 bool bind_instant_is_epoch(const json_t *call);
 /* Returns whether the tree could give other results for local times at that fixed offset than for their instants. */
 bool bind_instant_needs_offset(json_t *tree, int east);
+/* The call subtracts its last two arguments. It counts elapsed time if one is an instant, and the other too or a literal with an offset. */
+void bind_instant_subtract(struct instants *in, json_t *call);

@@ -253,9 +253,8 @@ static void call(struct rewriter *r, json_t *e)
 		read_in_utc(r, e, 0, 1);
 	} else if (n < 2 || !measures_elapsed_time(e)) {
 		compute_in_utc(r, e);
-	} else if (is_instant(r, ast_argument(e, n - 2)) && is_instant(r, ast_argument(e, n - 1))) {
-		bind_instant_argument_to_utc(&r->in, e, n - 2);
-		bind_instant_argument_to_utc(&r->in, e, n - 1);
+	} else {
+		bind_instant_subtract(&r->in, e);
 	}
 }
 

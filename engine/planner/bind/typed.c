@@ -553,11 +553,9 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 {
 	_cleanup_json_ json_t *probes = catalog->check_types ? json_array() : NULL;
 	_cleanup_json_ json_t *zones = json_array();
-	_cleanup_json_ json_t *local_members = json_array();
 	struct typed t = { .q = q,
 		           .catalog = catalog,
 		           .zones = zones,
-		           .local_members = local_members,
 		           .probes = probes,
 		           .wraps = catalog->overflow & BIND_WRAPS,
 		           .widens_integers = catalog->overflow & BIND_WIDENS_INTEGERS,

@@ -71,9 +71,8 @@ struct typed {
 	bool has_invalid_operand; /* err is set, and the expression at hand must fail. */
 	bool defers_failure; /* Another operand of an AND, OR, CASE or if() may decide the result. */
 	const json_t *choice; /* the innermost CASE or if() around the expression at hand */
-	json_t *zones;        /* the names that origin.zone counts from 1 (typed_zone.h) */
-	json_t *local_members; /* the names of the members without instants, in structs that have a zone */
-	json_t *probes;        /* for the catalog's check_types, or NULL */
+	json_t *zones;        /* the entries that origin.zone counts from 1 (typed_zone.h) */
+	json_t *probes;       /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
 

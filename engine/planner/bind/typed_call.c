@@ -548,8 +548,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	defined = defined && defined->is_native ? defined : NULL;
 	const enum ast_trino mark = ast_take_trino_mark(e);
 	int rc = arguments(&c, name, defined);
-	if (rc == 0 && strcmp(name, "roost_units") == 0) /* Its first argument is the unit. */
-		bind_zone_read_all(t, args + 1, types + 1, n - 1);
+	if (rc == 0)
+		bind_zone_read_difference(&c, name);
 	if (rc == 0 && mark && bind_trino_call(&c, name, ret))
 		return 0;
 	if (rc == 0)

@@ -101,7 +101,7 @@ static bool is_value_independent(struct typed *t, enum types_use use, struct typ
 		       meets_alike(type, other, common);
 	if (types_is_time(other))
 		return type.kind == TYPES_DATE || type.kind == other.kind;
-	return other.kind == TYPES_VARCHAR;
+	return other.kind == TYPES_VARCHAR && !other.origin.zone;
 }
 
 static struct types_type candidate_type(const json_t *e)
@@ -304,6 +304,7 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		bind_take_type(items[i], &types[i], types[0]);
 	}
 	read_truths(items, types, n);
+	bind_take_time(items[0], types, n);
 	if (!t->keeps_constants && !folds(t))
 		fold_mixed(t, items, types, n);
 	if (!bind_typed_common(t, use, types, n, &common))

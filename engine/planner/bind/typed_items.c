@@ -121,8 +121,7 @@ struct types_type bind_typed_field(struct typed *t, struct types_type of, const 
 	if (p.shape != TYPES_STRUCT || (!text && !ast_int(name, &place)))
 		return types_of(TYPES_UNKNOWN);
 	const size_t at = text ? types_find(&p, text) : (size_t)place - 1;
-	const char *member = at < p.of.n ? p.of.v[at].name : NULL;
-	return bind_zone_of_member(t, of, member ? member : "", part_of(t, of, at));
+	return bind_zone_of_member(t, of, at < p.of.n ? p.of.v[at].name : NULL, part_of(t, of, at));
 }
 
 void bind_typed_by_place(json_t *e, json_t *const *args, struct types_type of)

@@ -10,6 +10,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_quotient.h"
+#include "engine/planner/bind/typed_zone.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -189,6 +190,8 @@ static void type_literals(struct typed *t, enum types_use use, json_t *const *it
 int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
                            struct types_type *types, size_t n)
 {
+	if (use == TYPES_ONE_COLUMN)
+		bind_zone_type_literals(t, items, types, n);
 	const int rc = bind_standard_elapsed(t, use, items, types, n);
 	if (rc == 0)
 		type_literals(t, use, items, types, n);

@@ -15,61 +15,58 @@
 #include "lib/data/json.h"
 #include "lib/data/zone.h"
 
-enum { ZONE_MASK = (1 << 15) - 1 }; /* A statement has the zones of its session and policies. */
+enum { ZONE_MASK = (1 << 15) - 1 };
 
-static struct types_type in_zone(struct typed *t, struct types_type type, const char *zone)
+/* `field` is the FIELD of an array, map or struct, which shows where it has instants; else NULL. */
+static struct types_type in_zone(struct typed *t, struct types_type type, const char *zone,
+                                 const json_t *field)
 {
 	if (!zone)
 		return type;
+	_cleanup_json_ json_t *entry = json_pack("{s:s, s:O*}", "name", zone, "field", field);
 	size_t at = 0;
-	while (at < json_array_size(t->zones) &&
-	       !str_eqs(data_str(json_array_get(t->zones, at)), zone))
+	while (at < json_array_size(t->zones) && !json_equal(json_array_get(t->zones, at), entry))
 		at++;
+	if (at == ZONE_MASK)
+		return type;
 	if (at == json_array_size(t->zones))
-		json_array_append_new(t->zones, json_string(zone));
-	assert(at < ZONE_MASK);
+		json_array_append(t->zones, entry);
 	type.origin.zone = (at + 1) & ZONE_MASK;
 	return type;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
-static void note_local_members(struct typed *t, const json_t *field)
+static const json_t *entry_of(const struct typed *t, struct types_type type)
 {
-	DATA_EACH(kid, field_kids(field))
-		if (plan_has_instants(kid))
-			note_local_members(t, kid);
-		else if (data_is(field, "kind", "struct"))
-			json_array_append(t->local_members, json_object_get(kid, "name"));
-}
-
-static char *zone_of_members(struct typed *t, const struct plan_table *table, const char *column)
-{
-	const json_t *field = field_by_name(field_kids(table->lake), column);
-	if (!plan_has_instants(field) || json_object_get(field, "copy_of"))
-		return NULL;
-	note_local_members(t, field);
-	return bind_zone_of_table(table);
-}
-
-struct types_type bind_zone_of_member(const struct typed *t, struct types_type of, const char *name,
-                                      struct types_type type)
-{
-	DATA_EACH(local, of.origin.zone ? t->local_members : NULL)
-		if (str_caseeqs(data_str(local), name))
-			return type;
-	type.origin.zone = of.origin.zone;
-	return type;
+	assert(type.origin.zone);
+	return json_array_get(t->zones, type.origin.zone - 1U);
 }
 
 struct types_type bind_zone_of_scanned(struct typed *t, const struct plan_table *table,
                                        const char *column, struct types_type type)
 {
-	autofree char *zone = NULL;
-	if (type.kind == TYPES_DATETIME)
-		zone = bind_zone_of_column(table, column);
-	else if (type.nested && table->lake)
-		zone = zone_of_members(t, table, column);
-	return in_zone(t, type, zone);
+	if (type.kind != TYPES_DATETIME && !type.nested)
+		return type;
+	const json_t *field = field_by_name(field_kids(table->lake), column);
+	if (!plan_has_instants(field) || json_object_get(field, "copy_of"))
+		return type;
+	autofree char *zone = bind_zone_of_table(table);
+	return in_zone(t, type, zone, type.nested ? field : NULL);
+}
+
+struct types_type bind_zone_of_member(struct typed *t, struct types_type of, const char *name,
+                                      struct types_type type)
+{
+	if (!of.origin.zone || !name)
+		return type;
+	const json_t *entry = entry_of(t, of);
+	const json_t *field = json_object_get(entry, "field");
+	/* An element, or a map's value, has the origin of its container. */
+	while (field && !data_is(field, "kind", "struct"))
+		field = json_array_get(field_kids(field), json_array_size(field_kids(field)) - 1);
+	const json_t *member = field_by_name(field_kids(field), name);
+	if (!plan_has_instants(member))
+		return type;
+	return in_zone(t, type, data_text(entry, "name"), type.nested ? member : NULL);
 }
 
 /* Returns the malloc'd name of the session's zone if the query's scans have it as a fixed offset, or NULL. */
@@ -88,7 +85,7 @@ static struct types_type zone_of_shift(struct typed *t, const json_t *call, stru
 	const bool may_be_fixed = data_is(from, "literal.text", "UTC") &&
 	                          data_is(to, "literal.text", BIND_FIXED_ZONE);
 	autofree char *fixed = may_be_fixed ? fixed_zone(t->q) : NULL;
-	return in_zone(t, type, fixed ? fixed : plan_constant(to, "STRING"));
+	return in_zone(t, type, fixed ? fixed : plan_constant(to, "STRING"), NULL);
 }
 
 struct types_type bind_zone_inherited(struct types_type from, struct types_type type)
@@ -124,7 +121,7 @@ static bool meets_instant(struct types_type type, struct types_type other)
 
 static void localize(const struct typed *t, json_t *e, struct types_type instant)
 {
-	const struct str name = data_str(json_array_get(t->zones, instant.origin.zone - 1U));
+	const struct str name = str_of(data_text(entry_of(t, instant), "name"));
 	const char *literal = plan_constant(e, "STRING");
 	struct data_zone zone;
 	int64_t micros = 0;
@@ -151,11 +148,47 @@ void bind_zone_read_all(const struct typed *t, json_t *const *items, const struc
                         size_t n)
 {
 	/* The others are compared with the first, so only a string there takes their zone. */
-	size_t instant = 0;
-	while (types[0].kind == TYPES_VARCHAR && instant + 1 < n && !is_instant(types[instant]))
-		instant++;
+	size_t at = 0;
+	while (types[0].kind == TYPES_VARCHAR && at + 1 < n && !types[at].origin.zone)
+		at++;
+	struct types_type instant = types[at];
+	if (instant.kind == TYPES_VARCHAR) /* It chooses between an instant and a string. */
+		instant.kind = TYPES_DATETIME;
 	for (size_t i = 0; i < n; i++)
-		bind_zone_read(t, items[i], types[i], types[instant]);
+		bind_zone_read(t, items[i], types[i], instant);
+}
+
+static bool is_time_literal(const json_t *e)
+{
+	const struct str text = str_of(plan_constant(e, "STRING"));
+	return text.len && types_fit_instant(text, &(struct types_timestamp){ 0 }) != TYPES_INVALID;
+}
+
+void bind_zone_type_literals(const struct typed *t, json_t *const *items, struct types_type *types,
+                             size_t n)
+{
+	struct types_type instant = { 0 };
+	for (size_t i = 0; i < n; i++) {
+		if (is_instant(types[i]))
+			instant = types[i];
+		else if (!types_is_time(types[i]) && types[i].kind != TYPES_NULL &&
+		         !is_time_literal(items[i]))
+			return;
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (!meets_instant(types[i], instant))
+			continue;
+		bind_zone_read(t, items[i], types[i], instant);
+		plan_convert(items[i], types_of(TYPES_VARCHAR), types_of(TYPES_DATETIME));
+		types[i] = instant;
+	}
+}
+
+void bind_zone_read_difference(const struct typed_call *c, const char *name)
+{
+	/* Their first argument is the unit. */
+	if (bind_is_one_of(name, "roost_units roost_date_diff"))
+		bind_zone_read_all(c->t, c->args + 1, c->types + 1, c->n - 1);
 }
 
 void bind_zone_read_column(struct typed *t, json_t *query, const struct typed_row *row, size_t i,

@@ -8,7 +8,7 @@
 /* These functions return `type`, with a zone if the column, the member, the operand or the call has one. */
 struct types_type bind_zone_of_scanned(struct typed *t, const struct plan_table *table,
                                        const char *column, struct types_type type);
-struct types_type bind_zone_of_member(const struct typed *t, struct types_type of, const char *name,
+struct types_type bind_zone_of_member(struct typed *t, struct types_type of, const char *name,
                                       struct types_type type);
 struct types_type bind_zone_inherited(struct types_type from, struct types_type type);
 struct types_type bind_zone_of_call(const struct typed_call *c, const char *name,
@@ -20,6 +20,13 @@ void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
 /* The same for all strings of a list that has an instant. */
 void bind_zone_read_all(const struct typed *t, json_t *const *items, const struct types_type *types,
                         size_t n);
+/* The same for the operands of a call that subtracts times. */
+void bind_zone_read_difference(const struct typed_call *c, const char *name);
 /* The same for column i of a subquery. */
 void bind_zone_read_column(struct typed *t, json_t *query, const struct typed_row *row, size_t i,
                            struct types_type other);
+
+/* The items are to become one column. If they have an instant, and only times and literals of times besides, those literals become
+ * DATETIMEs. The column would otherwise be a string, and be compared as text. */
+void bind_zone_type_literals(const struct typed *t, json_t *const *items, struct types_type *types,
+                             size_t n);
