@@ -210,6 +210,20 @@ def test_a_choice_meets_an_offset_whatever_ran_before(lake, days, choice, zone):
         assert lake.sql(query.format(text), **session) == ((2,), (3,)), text
 
 
+@pytest.mark.parametrize("text", ["9999-12-31", "2026-03-31 Total", "2026-03-31 11:59 PM"])
+def test_a_choice_returns_its_literal_as_it_is(lake, days, text):
+    for query in f"SELECT if(k > 1, t, '{text}') FROM {days} WHERE k = 1", f"SELECT t FROM {days} WHERE k = 0 UNION ALL SELECT '{text}'":
+        assert lake.sql(query, init_command=f"SET time_zone = '{ZONE}'") == ((text,),)
+
+
+@pytest.mark.parametrize(("text", "condition"), [
+    ("2026-03-31 expected", "c <> 'open'"), ("2026-03-05T09:00:00Z", "c BETWEEN '2026-03-05T00:00:00' AND '2026-03-05T23:59:59'"),
+    ("2026-03-05T09:00:00Z", "c = CAST('2026-03-05 09:00:00' AS DATETIME)")])
+def test_a_choice_of_any_string_stays_text(lake, days, text, condition):
+    query = f"SELECT k FROM (SELECT k, if(k > 1, t, trim('{text}')) AS c FROM {days}) v WHERE k = 1 AND {condition}"
+    assert lake.sql(query, init_command="SET time_zone = '+08:00'") == ((1,),)
+
+
 def test_a_difference_from_an_offset_counts_elapsed_time(lake, days):
     later = "'2026-03-09T05:00:00-05:00'"
     query = f"SELECT timestampdiff(HOUR, t, {later}), hours_diff({later}, t), date_diff('hour', {later}, t) FROM {days} WHERE k = 2"

@@ -82,14 +82,17 @@ def test_a_string_that_is_not_converted_does_not_fail(engine, other, date, conve
     assert engine.sql(PERIODS.format(other, date) + DAYS + f"day <= (SELECT {converted})") == ((2,),)
 
 
-@pytest.mark.parametrize("text", ["2026-03-01", "2026-03-01T10:00:00", "20260301", "2026-03-01 10:00:01", "2026/02/28"])
+@pytest.mark.parametrize("text", ["2026-03-01", "2026-03-01T10:00:00", "20260301", "2026-03-01 10:00:01", "2026/02/28", "2026/03/01 09:00"])
 @pytest.mark.parametrize("kinds", [("DATETIME", "DATETIME"), ("DATE", "DATETIME"), ("DATE", "DATE")], ids="-".join)
 def test_a_literal_between_times_is_a_time(engine, text, kinds):
     period = f"SELECT CAST('2026-03-01' AS {kinds[0]}) AS since, CAST('2026-03-01 10:00:00' AS {kinds[1]}) AS until"
     since = datetime.datetime.fromisoformat("2026-03-01")
     until = since.replace(hour=10 if kinds[1] == "DATETIME" else 0)
-    expected = since <= datetime.datetime.fromisoformat(text.replace("/", "-")) <= until
-    assert engine.sql(f"SELECT '{text}' BETWEEN since AND until FROM ({period}) p") == ((expected,),)
+    time = datetime.datetime.fromisoformat(text.replace("/", "-"))
+    expected = {"BETWEEN since AND until": since <= time <= until, "NOT BETWEEN since AND '9999-12-31'": time < since,
+                "IN (since, until)": time in (since, until), "IN (since, NULL)": time == since or None}
+    conditions = ", ".join(f"'{text}' {condition}" for condition in expected)
+    assert engine.sql(f"SELECT {conditions} FROM ({period}) p") == (tuple(expected.values()),)
 
 
 def test_temporary_partitions_cannot_take_a_protected_name(engine):

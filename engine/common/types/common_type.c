@@ -266,6 +266,11 @@ static bool unify(enum types_use use, struct types_type a, struct types_type b,
 	return true;
 }
 
+static bool has_only_times(struct types_type t)
+{
+	return t.origin.time_text || types_is_time(t) || t.kind == TYPES_NULL;
+}
+
 bool types_unify(enum types_use use, struct types_type a, struct types_type b,
                  struct types_type *ret)
 {
@@ -279,6 +284,8 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 	ret->origin.elapsed = ret->kind == TYPES_TIME && (a.origin.elapsed || b.origin.elapsed);
 	if (ret->kind == TYPES_DATETIME || ret->kind == TYPES_VARCHAR)
 		ret->origin.zone = a.origin.zone ? a.origin.zone : b.origin.zone;
+	ret->origin.time_text =
+		ret->kind == TYPES_VARCHAR && has_only_times(a) && has_only_times(b);
 	return true;
 }
 

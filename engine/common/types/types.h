@@ -67,6 +67,7 @@ struct types_origin {
 	bool elapsed : 1;      /* a difference of TIMEs, which is an INTERVAL in PostgreSQL */
 	bool quoted : 1;       /* computed from a quoted number, so an overflow widens it */
 	bool untyped : 1;      /* of a quoted literal (parser/ast/untyped.h) */
+	bool time_text : 1;    /* a VARCHAR that has only times, in the zone below */
 	unsigned zone : 15;    /* of a value that shows an instant (bind/typed_zone.h); else 0 */
 };
 

@@ -371,16 +371,33 @@ void bind_take_type(json_t *e, struct types_type *type, struct types_type other)
 
 void bind_take_time(json_t *e, struct types_type *types, size_t n)
 {
-	enum types_kind kind = TYPES_DATE;
+	bool has_time = false;
 	if (types[0].kind != TYPES_VARCHAR)
 		return;
 	for (size_t i = 1; i < n; i++) {
-		if (!types_is_time(types[i]))
+		if (!types_is_time(types[i]) && types[i].kind != TYPES_NULL)
 			return;
-		if (types[i].kind == TYPES_DATETIME)
-			kind = TYPES_DATETIME;
+		has_time |= types_is_time(types[i]);
 	}
-	bind_take_type(e, &types[0], types_of(kind));
+	if (has_time)
+		bind_take_type(e, &types[0], types_of(TYPES_DATETIME));
 	if (types_is_time(types[0]))
 		plan_convert(e, types_of(TYPES_VARCHAR), types[0]);
+}
+
+void bind_split_between(json_t *e)
+{
+	json_t *input = ast_is(e, "BETWEEN") ? json_object_get(e, "input") : NULL;
+	const char *text = plan_constant(input, "STRING");
+	if (!text || !types_time_of(str_of(text), &(int64_t){ 0 }))
+		return;
+	/* A cached plan must not serve another value. */
+	(void)json_object_del(input, AST_CANDIDATE);
+	_cleanup_json_ json_t *both =
+		json_pack("[o,o]",
+	                  ast_new_compare("COMPARE_GREATERTHANOREQUALTO", json_deep_copy(input),
+	                                  json_incref(json_object_get(e, "lower"))),
+	                  ast_new_compare("COMPARE_LESSTHANOREQUALTO", json_deep_copy(input),
+	                                  json_incref(json_object_get(e, "upper"))));
+	plan_become(e, ast_and(both));
 }

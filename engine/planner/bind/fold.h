@@ -35,7 +35,10 @@ void bind_read_truth(json_t *e, struct types_type *type, struct types_type other
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
  * compare its column as it is. It includes bind_read_truth(). */
 void bind_take_type(json_t *e, struct types_type *type, struct types_type other);
-/* The same for the first operand of IN or BETWEEN, whose type is types[0], if all the others are times. They would be compared as text. */
+/* The same for the first operand of IN, whose type is types[0], if all the others are times. They would be compared as text. */
 void bind_take_time(json_t *e, struct types_type *types, size_t n);
+/* If e, which is not bound yet, is a BETWEEN with the literal of a time on its left, it becomes two comparisons. Each then has its own type,
+ * where one type for all three operands would be a string. */
+void bind_split_between(json_t *e);
 
 #endif

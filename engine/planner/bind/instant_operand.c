@@ -68,9 +68,14 @@ static bool has_unknown_zone(const json_t *e)
 	return text_of(e).len && types_has_unknown_zone(text_of(e));
 }
 
+bool bind_literal_has_offset(const json_t *e)
+{
+	return has_offset(e, &(struct types_timestamp){ 0 });
+}
+
 bool bind_literal_has_zone(const json_t *e)
 {
-	return has_offset(e, &(struct types_timestamp){ 0 }) || has_unknown_zone(e);
+	return bind_literal_has_offset(e) || has_unknown_zone(e);
 }
 
 /* Returns the seconds since 1970 that e shows as a time of the session's named zone, or NULL. */
@@ -257,8 +262,15 @@ void bind_instant_convert_constants(const struct instants *in, const json_t *ope
 void bind_instant_convert_untyped(const struct instants *in, const json_t *operands)
 {
 	_cleanup_json_ json_t *chosen = json_array();
+	bool are_times = true;
+	DATA_EACH(operand, operands) {
+		const struct instant_value v = bind_instant_of(in, operand);
+		are_times &= v.kind == INSTANT_LOCAL || bind_is_instant(v) ||
+		             bind_literal_has_offset(operand);
+	}
 	DATA_EACH(operand, operands)
-		if (json_object_get(operand, AST_UNTYPED) || bind_literal_has_zone(operand) ||
+		if (json_object_get(operand, AST_UNTYPED) ||
+		    (are_times && bind_literal_has_offset(operand)) ||
 		    bind_is_instant(bind_instant_of(in, operand)))
 			json_array_append(chosen, operand);
 	bind_instant_convert_constants(in, chosen);
@@ -330,7 +342,7 @@ void bind_instant_subtract(struct instants *in, json_t *call)
 	json_t *other = is_first ? b : a;
 	if (!is_first && !bind_is_instant(bind_instant_of(in, b)))
 		return;
-	if (has_offset(other, &(struct types_timestamp){ 0 }))
+	if (bind_literal_has_offset(other))
 		bind_instant_convert_constant(in, other);
 	else if (!bind_is_instant(bind_instant_of(in, other)))
 		return;

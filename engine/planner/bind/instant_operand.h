@@ -8,13 +8,15 @@ const char *bind_callee(const json_t *call);
 /* Returns whether e is a literal of an hour that the zone repeats. Any other literal compares with the local time as it would with
  * the instant, and then prunes. */
 bool bind_instant_is_repeated(const struct instants *in, json_t *e);
-/* Whether e is a string literal of a time that is followed by a zone, known or not. */
+/* Whether e is a string literal of a time that is followed by an offset or a region's name. */
+bool bind_literal_has_offset(const json_t *e);
+/* The same, or by any other suffix. */
 bool bind_literal_has_zone(const json_t *e);
 /* A constant with a zone of its own becomes the same instant in the session's zone. */
 void bind_instant_convert_constant(const struct instants *in, json_t *e);
 /* The same for each of the compared operands, if one of them is an instant. */
 void bind_instant_convert_constants(const struct instants *in, const json_t *operands);
-/* The same only for literals with a zone and the quoted literals of STANDARD_SQL, which would take the instant's type and lose their offset. */
+/* The same only for literals with an offset among times and for the quoted literals of STANDARD_SQL, which would take the instant's type and lose their offset. */
 void bind_instant_convert_untyped(const struct instants *in, const json_t *operands);
 /* Returns whether e converts a Unix time, a time of another zone or a text with a zone to the session's zone. */
 bool bind_instant_is_converted(const struct instants *in, const json_t *e);

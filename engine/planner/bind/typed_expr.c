@@ -512,6 +512,7 @@ int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret)
 static int predicate(struct typed *t, json_t *e, struct types_type *ret)
 {
 	*ret = types_of(TYPES_BOOLEAN);
+	bind_split_between(e);
 	if (ast_is(e, "COMPARISON"))
 		return compare(t, e);
 	if (ast_is(e, "CONJUNCTION"))

@@ -191,7 +191,7 @@ int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *i
                            struct types_type *types, size_t n)
 {
 	if (use == TYPES_ONE_COLUMN)
-		bind_zone_type_literals(t, items, types, n);
+		bind_zone_read_choices(t, items, types, n);
 	const int rc = bind_standard_elapsed(t, use, items, types, n);
 	if (rc == 0)
 		type_literals(t, use, items, types, n);

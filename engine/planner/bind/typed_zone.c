@@ -144,30 +144,73 @@ void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
 		localize(t, e, other);
 }
 
-void bind_zone_read_all(const struct typed *t, json_t *const *items, const struct types_type *types,
+static bool is_time_literal(const json_t *e)
+{
+	const struct str text = str_of(plan_constant(e, "STRING"));
+	return bind_literal_has_offset(e) ||
+	       (text.len && types_time_of(text, &(int64_t){ 0 }) && !bind_literal_has_zone(e));
+}
+
+static bool has_any_zone(const struct types_type *types, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (types[i].origin.zone)
+			return true;
+	return false;
+}
+
+/* A choice between an instant and literals of times is compared as a time, unless it meets a literal such as 'open'. */
+static void convert_time_texts(json_t *const *items, struct types_type *types, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (plan_constant(items[i], "STRING") && !is_time_literal(items[i]) &&
+		    !bind_literal_has_zone(items[i]))
+			return;
+	for (size_t i = 0; i < n; i++) {
+		if (types[i].kind != TYPES_VARCHAR || !types[i].origin.time_text)
+			continue;
+		plan_convert(items[i], types_of(TYPES_VARCHAR), types_of(TYPES_DATETIME));
+		types[i] = (struct types_type){ .kind = TYPES_DATETIME,
+			                        .origin.zone = types[i].origin.zone };
+	}
+}
+
+/* A choice between an instant and any string may hold other text. It stands for an instant only beside literals with an offset. */
+static bool is_choice_among_offsets(json_t *const *items, const struct types_type *types, size_t n,
+                                    size_t at)
+{
+	bool is = types[at].kind == TYPES_VARCHAR && types[at].origin.zone;
+	for (size_t i = 0; is && i < n; i++)
+		is = i == at || bind_literal_has_offset(items[i]);
+	return is;
+}
+
+void bind_zone_read_all(const struct typed *t, json_t *const *items, struct types_type *types,
                         size_t n)
 {
+	if (!has_any_zone(types, n))
+		return;
+	convert_time_texts(items, types, n);
 	/* The others are compared with the first, so only a string there takes their zone. */
+	const size_t candidates = types[0].kind == TYPES_VARCHAR ? n : 1;
 	size_t at = 0;
-	while (types[0].kind == TYPES_VARCHAR && at + 1 < n && !types[at].origin.zone)
+	while (at < candidates && !is_instant(types[at]) &&
+	       !is_choice_among_offsets(items, types, n, at))
 		at++;
-	struct types_type instant = types[at];
-	if (instant.kind == TYPES_VARCHAR) /* It chooses between an instant and a string. */
-		instant.kind = TYPES_DATETIME;
+	if (at == candidates)
+		return;
+	const struct types_type instant = { .kind = TYPES_DATETIME,
+		                            .origin.zone = types[at].origin.zone };
 	for (size_t i = 0; i < n; i++)
 		bind_zone_read(t, items[i], types[i], instant);
 }
 
-static bool is_time_literal(const json_t *e)
-{
-	const struct str text = str_of(plan_constant(e, "STRING"));
-	return text.len && types_fit_instant(text, &(struct types_timestamp){ 0 }) != TYPES_INVALID;
-}
-
-void bind_zone_type_literals(const struct typed *t, json_t *const *items, struct types_type *types,
-                             size_t n)
+void bind_zone_read_choices(const struct typed *t, json_t *const *items, struct types_type *types,
+                            size_t n)
 {
 	struct types_type instant = { 0 };
+	if (!has_any_zone(types, n))
+		return;
 	for (size_t i = 0; i < n; i++) {
 		if (is_instant(types[i]))
 			instant = types[i];
@@ -179,8 +222,8 @@ void bind_zone_type_literals(const struct typed *t, json_t *const *items, struct
 		if (!meets_instant(types[i], instant))
 			continue;
 		bind_zone_read(t, items[i], types[i], instant);
-		plan_convert(items[i], types_of(TYPES_VARCHAR), types_of(TYPES_DATETIME));
-		types[i] = instant;
+		types[i].origin.zone = instant.origin.zone;
+		types[i].origin.time_text = true;
 	}
 }
 

@@ -18,7 +18,7 @@ struct types_type bind_zone_of_call(const struct typed_call *c, const char *name
 void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
                     struct types_type other);
 /* The same for all strings of a list that has an instant. */
-void bind_zone_read_all(const struct typed *t, json_t *const *items, const struct types_type *types,
+void bind_zone_read_all(const struct typed *t, json_t *const *items, struct types_type *types,
                         size_t n);
 /* The same for the operands of a call that subtracts times. */
 void bind_zone_read_difference(const struct typed_call *c, const char *name);
@@ -26,7 +26,7 @@ void bind_zone_read_difference(const struct typed_call *c, const char *name);
 void bind_zone_read_column(struct typed *t, json_t *query, const struct typed_row *row, size_t i,
                            struct types_type other);
 
-/* The items are to become one column. If they have an instant, and only times and literals of times besides, those literals become
- * DATETIMEs. The column would otherwise be a string, and be compared as text. */
-void bind_zone_type_literals(const struct typed *t, json_t *const *items, struct types_type *types,
-                             size_t n);
+/* The items are to become one column. If they have an instant, and only times and literals of times besides, those literals become local
+ * times. The column is a string all the same, so origin.time_text tells comparisons to convert it. */
+void bind_zone_read_choices(const struct typed *t, json_t *const *items, struct types_type *types,
+                            size_t n);
