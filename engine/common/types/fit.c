@@ -294,13 +294,11 @@ enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret)
 	return fit;
 }
 
-bool types_fit_local(struct str text, const struct data_zone *zone, int64_t *ret)
+bool types_fit_local(struct types_timestamp time, const struct data_zone *zone, int64_t *ret)
 {
-	struct types_timestamp time;
-	if (types_fit_instant(text, &time) == TYPES_INVALID || !time.zoned)
-		return false;
 	*ret = time.micros;
-	return data_zone_convert(&(struct data_zone){ .offset = time.offset }, zone, ret) &&
+	return time.zoned &&
+	       data_zone_convert(&(struct data_zone){ .offset = time.offset }, zone, ret) &&
 	       types_is_datetime(*ret);
 }
 

@@ -27,9 +27,10 @@ enum types_fit types_fit_timestamp(struct str text, struct types_timestamp *ret)
 enum types_fit types_fit_instant(struct str text, struct types_timestamp *ret);
 /* Whether the text is a valid time with such a suffix. */
 bool types_has_unknown_zone(struct str text);
-/* Returns whether the text has a zone of its own, and its instant is a DATETIME in `zone`, which *ret then is. */
+
 struct data_zone;
-bool types_fit_local(struct str text, const struct data_zone *zone, int64_t *ret);
+/* Returns whether the time has a zone of its own, and its instant is a DATETIME in `zone`, which *ret then is. */
+bool types_fit_local(struct types_timestamp time, const struct data_zone *zone, int64_t *ret);
 
 /* The years 0 to 9999. */
 static inline bool types_is_datetime(int64_t micros)

@@ -5,6 +5,7 @@
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/text.h"
 #include "engine/common/types/calendar.h"
+#include "engine/common/types/fit.h"
 #include "engine/common/types/value.h"
 #include "engine/executor/functions/json_build.h"
 #include "engine/executor/functions/values.h"
@@ -65,15 +66,9 @@ static inline bool bigint(vectors v, idx_t at, vectors out)
 VECTORIZE(bigint)
 
 /* == times =================================================================================================== */
-/* The years 0 to 9999. */
-static inline bool in_range(int64_t micros)
-{
-	return micros >= -62167219200000000 && micros < 253402300800000000;
-}
-
 static inline bool moment(vectors v, idx_t at, vectors out)
 {
-	return in_range(DUCK_AT(int64_t, out, at) = DUCK_AT(int64_t, v, at));
+	return types_is_datetime(DUCK_AT(int64_t, out, at) = DUCK_AT(int64_t, v, at));
 }
 VECTORIZE(moment)
 
@@ -227,7 +222,7 @@ static bool format_vector(vectors v, idx_t n, vectors out)
 			continue;
 		if (changes(&v[1], at, &known))
 			fixed = lay_out(duck_text_at(&v[1], at), &l);
-		if (fixed && in_range(*t)) {
+		if (fixed && types_is_datetime(*t)) {
 			(void)xchg_value_text(&type, (const uint8_t *)t, sizeof(*t), l.bytes);
 			for (size_t i = 0; i < l.len; i++)
 				text[i] = l.bytes[l.from[i]];

@@ -92,14 +92,16 @@ static bool local_text(vectors v, idx_t at, struct recent *zone, vectors out)
 {
 	const struct str text = duck_text_at(v, at);
 	const struct data_zone *to = zone_at(&v[1], at, zone);
+	struct types_timestamp time;
+	const bool valid = types_fit_instant(text, &time) != TYPES_INVALID;
 	int64_t micros = 0;
-	if (to && types_fit_local(text, to, &micros)) {
+	if (valid && to && types_fit_local(time, to, &micros)) {
 		char local[TYPES_TIME_TEXT];
 		types_time_text(micros, false, local);
 		return duck_put_text(out, at, str_of(local));
 	}
 	/* The value is not quoted, because it may be of a table that only a view can read. */
-	if (types_has_unknown_zone(text))
+	if (!valid && types_has_unknown_zone(text))
 		return duck_refuse(
 			"Cannot compare a timestamptz with text whose zone is neither an "
 			"offset nor a region's name");

@@ -78,6 +78,12 @@ bool bind_literal_has_zone(const json_t *e)
 	return bind_literal_has_offset(e) || has_unknown_zone(e);
 }
 
+bool bind_literal_is_local_time(const json_t *e)
+{
+	return text_of(e).len && types_time_of(text_of(e), &(int64_t){ 0 }) &&
+	       !bind_literal_has_zone(e);
+}
+
 /* Returns the seconds since 1970 that e shows as a time of the session's named zone, or NULL. */
 static json_t *unix_time_of(const struct instants *in, const json_t *e)
 {

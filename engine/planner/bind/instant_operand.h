@@ -12,6 +12,8 @@ bool bind_instant_is_repeated(const struct instants *in, json_t *e);
 bool bind_literal_has_offset(const json_t *e);
 /* The same, or by any other suffix. */
 bool bind_literal_has_zone(const json_t *e);
+/* Whether e is a string literal of a time without a suffix. */
+bool bind_literal_is_local_time(const json_t *e);
 /* A constant with a zone of its own becomes the same instant in the session's zone. */
 void bind_instant_convert_constant(const struct instants *in, json_t *e);
 /* The same for each of the compared operands, if one of them is an instant. */

@@ -277,10 +277,7 @@ static bool is_from_utc(const struct instants *in, const json_t *e)
 static bool is_time(const json_t *e)
 {
 	const struct plan_defined *f = plan_defined(plan_function_of(e));
-	const char *text = plan_constant(e, "STRING");
-	return data_is(e, "literal.kind", "NULL_LITERAL") ||
-	       (text && types_time_of(str_of(text), &(int64_t){ 0 }) &&
-	        !bind_literal_has_zone(e)) ||
+	return data_is(e, "literal.kind", "NULL_LITERAL") || bind_literal_is_local_time(e) ||
 	       (ast_is(e, "CAST") &&
 	        types_is_time(types_parse(data_text(e, "type_expr.type_name")))) ||
 	       (f && (types_is_time(f->result.type) || f->result.generic == PLAN_TYPE_ANY_DATE));

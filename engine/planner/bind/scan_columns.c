@@ -24,7 +24,8 @@ char *bind_zone_of_table(const struct plan_table *t)
 	                 abs(east) % HOUR / MINUTE);
 }
 
-char *bind_zone_of_column(const struct plan_table *t, const char *column)
+/* Returns NULL unless the column is a timestamptz. */
+static char *zone_of_column(const struct plan_table *t, const char *column)
 {
 	const json_t *field = field_by_name(field_kids(t->lake), column);
 	return data_is(field, "stored", "TIMESTAMPTZ") && !json_object_get(field, "copy_of")
@@ -35,7 +36,7 @@ char *bind_zone_of_column(const struct plan_table *t, const char *column)
 /* Returns the column's zone, or NULL if the column needs no shift into `zone`. */
 static char *zone_of_scan(const struct plan_table *t, const char *column, const char *zone)
 {
-	autofree char *name = zone ? bind_zone_of_column(t, column) : NULL;
+	autofree char *name = zone ? zone_of_column(t, column) : NULL;
 	return !name || strcmp(name, zone) == 0 ? NULL : TAKE_PTR(name);
 }
 

@@ -10,8 +10,6 @@
 size_t bind_visible_columns(const struct bind *b, const struct plan_table *t);
 /* Returns the malloc'd name of the zone in which a scan returns instants. */
 char *bind_zone_of_table(const struct plan_table *t);
-/* The same for one column, but NULL unless that is a timestamptz. */
-char *bind_zone_of_column(const struct plan_table *t, const char *column);
 /* Returns a new expression for the column of a scan, as a policy with that zone sees it. `zone` may be NULL. */
 json_t *bind_column_in_zone(const struct plan_table *t, const char *scan, const char *column,
                             const char *zone);

@@ -124,9 +124,10 @@ static void localize(const struct typed *t, json_t *e, struct types_type instant
 	const struct str name = str_of(data_text(entry_of(t, instant), "name"));
 	const char *literal = plan_constant(e, "STRING");
 	struct data_zone zone;
+	struct types_timestamp time;
 	int64_t micros = 0;
-	if (literal && data_zone_find(name, &zone) &&
-	    types_fit_local(str_of(literal), &zone, &micros)) {
+	if (literal && types_fit_instant(str_of(literal), &time) != TYPES_INVALID &&
+	    data_zone_find(name, &zone) && types_fit_local(time, &zone, &micros)) {
 		char local[TYPES_TIME_TEXT];
 		types_time_text(micros, false, local);
 		plan_become(e, ast_new_string(local));
@@ -146,9 +147,7 @@ void bind_zone_read(const struct typed *t, json_t *e, struct types_type type,
 
 static bool is_time_literal(const json_t *e)
 {
-	const struct str text = str_of(plan_constant(e, "STRING"));
-	return bind_literal_has_offset(e) ||
-	       (text.len && types_time_of(text, &(int64_t){ 0 }) && !bind_literal_has_zone(e));
+	return bind_literal_has_offset(e) || bind_literal_is_local_time(e);
 }
 
 static bool has_any_zone(const struct types_type *types, size_t n)
@@ -163,7 +162,7 @@ static bool has_any_zone(const struct types_type *types, size_t n)
 static void convert_time_texts(json_t *const *items, struct types_type *types, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
-		if (plan_constant(items[i], "STRING") && !is_time_literal(items[i]) &&
+		if (plan_constant(items[i], "STRING") && !bind_literal_is_local_time(items[i]) &&
 		    !bind_literal_has_zone(items[i]))
 			return;
 	for (size_t i = 0; i < n; i++) {
